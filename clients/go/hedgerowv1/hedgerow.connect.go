@@ -257,6 +257,15 @@ const (
 	ActorServiceChangeAlarmProcedure = "/hedgerow.v1.ActorService/ChangeAlarm"
 	// ActorServiceEraseActorProcedure is the fully-qualified name of the ActorService's EraseActor RPC.
 	ActorServiceEraseActorProcedure = "/hedgerow.v1.ActorService/EraseActor"
+	// ActorServiceAcquireActivitiesProcedure is the fully-qualified name of the ActorService's
+	// AcquireActivities RPC.
+	ActorServiceAcquireActivitiesProcedure = "/hedgerow.v1.ActorService/AcquireActivities"
+	// ActorServiceFinishActivitiesProcedure is the fully-qualified name of the ActorService's
+	// FinishActivities RPC.
+	ActorServiceFinishActivitiesProcedure = "/hedgerow.v1.ActorService/FinishActivities"
+	// ActorServiceChangeActivityProcedure is the fully-qualified name of the ActorService's
+	// ChangeActivity RPC.
+	ActorServiceChangeActivityProcedure = "/hedgerow.v1.ActorService/ChangeActivity"
 	// InboxServiceCountQueuedCallsProcedure is the fully-qualified name of the InboxService's
 	// CountQueuedCalls RPC.
 	InboxServiceCountQueuedCallsProcedure = "/hedgerow.v1.InboxService/CountQueuedCalls"
@@ -3247,6 +3256,19 @@ type ActorServiceClient interface {
 	// - `expired`: `valid_until` has passed. This call erased nothing.
 	// - Any other error: the actor may be partly erased. Repeat the call.
 	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
+	// Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+	// `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+	// for each prefix as a whole. Since 0.12.0.
+	//
+	// After any error, list the call's `sequence` in `failed_sequences`, and call again.
+	AcquireActivities(context.Context, *AcquireActivitiesRequest) (*AcquireActivitiesResponse, error)
+	// Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+	// Renew each lock until this call has succeeded. Since 0.12.0.
+	FinishActivities(context.Context, *FinishActivitiesRequest) (*FinishActivitiesResponse, error)
+	// Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+	//
+	// - `not_found`: the actor has no such activity (reason `no_activity`).
+	ChangeActivity(context.Context, *ChangeActivityRequest) (*ChangeActivityResponse, error)
 }
 
 // NewActorServiceClient constructs a client for the hedgerow.v1.ActorService service. By default,
@@ -3284,15 +3306,36 @@ func NewActorServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(actorServiceMethods.ByName("EraseActor")),
 			connect.WithClientOptions(opts...),
 		),
+		acquireActivities: connect.NewClient[AcquireActivitiesRequest, AcquireActivitiesResponse](
+			httpClient,
+			baseURL+ActorServiceAcquireActivitiesProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("AcquireActivities")),
+			connect.WithClientOptions(opts...),
+		),
+		finishActivities: connect.NewClient[FinishActivitiesRequest, FinishActivitiesResponse](
+			httpClient,
+			baseURL+ActorServiceFinishActivitiesProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("FinishActivities")),
+			connect.WithClientOptions(opts...),
+		),
+		changeActivity: connect.NewClient[ChangeActivityRequest, ChangeActivityResponse](
+			httpClient,
+			baseURL+ActorServiceChangeActivityProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("ChangeActivity")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // actorServiceClient implements ActorServiceClient.
 type actorServiceClient struct {
-	getActor         *connect.Client[GetActorRequest, GetActorResponse]
-	listRunningSteps *connect.Client[ListRunningStepsRequest, ListRunningStepsResponse]
-	changeAlarm      *connect.Client[ChangeAlarmRequest, ChangeAlarmResponse]
-	eraseActor       *connect.Client[EraseActorRequest, EraseActorResponse]
+	getActor          *connect.Client[GetActorRequest, GetActorResponse]
+	listRunningSteps  *connect.Client[ListRunningStepsRequest, ListRunningStepsResponse]
+	changeAlarm       *connect.Client[ChangeAlarmRequest, ChangeAlarmResponse]
+	eraseActor        *connect.Client[EraseActorRequest, EraseActorResponse]
+	acquireActivities *connect.Client[AcquireActivitiesRequest, AcquireActivitiesResponse]
+	finishActivities  *connect.Client[FinishActivitiesRequest, FinishActivitiesResponse]
+	changeActivity    *connect.Client[ChangeActivityRequest, ChangeActivityResponse]
 }
 
 // GetActor calls hedgerow.v1.ActorService.GetActor.
@@ -3331,6 +3374,33 @@ func (c *actorServiceClient) EraseActor(ctx context.Context, req *EraseActorRequ
 	return nil, err
 }
 
+// AcquireActivities calls hedgerow.v1.ActorService.AcquireActivities.
+func (c *actorServiceClient) AcquireActivities(ctx context.Context, req *AcquireActivitiesRequest) (*AcquireActivitiesResponse, error) {
+	response, err := c.acquireActivities.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// FinishActivities calls hedgerow.v1.ActorService.FinishActivities.
+func (c *actorServiceClient) FinishActivities(ctx context.Context, req *FinishActivitiesRequest) (*FinishActivitiesResponse, error) {
+	response, err := c.finishActivities.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ChangeActivity calls hedgerow.v1.ActorService.ChangeActivity.
+func (c *actorServiceClient) ChangeActivity(ctx context.Context, req *ChangeActivityRequest) (*ChangeActivityResponse, error) {
+	response, err := c.changeActivity.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // ActorServiceHandler is an implementation of the hedgerow.v1.ActorService service.
 type ActorServiceHandler interface {
 	// Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
@@ -3360,6 +3430,19 @@ type ActorServiceHandler interface {
 	// - `expired`: `valid_until` has passed. This call erased nothing.
 	// - Any other error: the actor may be partly erased. Repeat the call.
 	EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error)
+	// Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+	// `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+	// for each prefix as a whole. Since 0.12.0.
+	//
+	// After any error, list the call's `sequence` in `failed_sequences`, and call again.
+	AcquireActivities(context.Context, *AcquireActivitiesRequest) (*AcquireActivitiesResponse, error)
+	// Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+	// Renew each lock until this call has succeeded. Since 0.12.0.
+	FinishActivities(context.Context, *FinishActivitiesRequest) (*FinishActivitiesResponse, error)
+	// Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+	//
+	// - `not_found`: the actor has no such activity (reason `no_activity`).
+	ChangeActivity(context.Context, *ChangeActivityRequest) (*ChangeActivityResponse, error)
 }
 
 // NewActorServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -3393,6 +3476,24 @@ func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(actorServiceMethods.ByName("EraseActor")),
 		connect.WithHandlerOptions(opts...),
 	)
+	actorServiceAcquireActivitiesHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceAcquireActivitiesProcedure,
+		svc.AcquireActivities,
+		connect.WithSchema(actorServiceMethods.ByName("AcquireActivities")),
+		connect.WithHandlerOptions(opts...),
+	)
+	actorServiceFinishActivitiesHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceFinishActivitiesProcedure,
+		svc.FinishActivities,
+		connect.WithSchema(actorServiceMethods.ByName("FinishActivities")),
+		connect.WithHandlerOptions(opts...),
+	)
+	actorServiceChangeActivityHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceChangeActivityProcedure,
+		svc.ChangeActivity,
+		connect.WithSchema(actorServiceMethods.ByName("ChangeActivity")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hedgerow.v1.ActorService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case ActorServiceGetActorProcedure:
@@ -3403,6 +3504,12 @@ func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOpti
 			actorServiceChangeAlarmHandler.ServeHTTP(w, r)
 		case ActorServiceEraseActorProcedure:
 			actorServiceEraseActorHandler.ServeHTTP(w, r)
+		case ActorServiceAcquireActivitiesProcedure:
+			actorServiceAcquireActivitiesHandler.ServeHTTP(w, r)
+		case ActorServiceFinishActivitiesProcedure:
+			actorServiceFinishActivitiesHandler.ServeHTTP(w, r)
+		case ActorServiceChangeActivityProcedure:
+			actorServiceChangeActivityHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -3426,6 +3533,18 @@ func (UnimplementedActorServiceHandler) ChangeAlarm(context.Context, *ChangeAlar
 
 func (UnimplementedActorServiceHandler) EraseActor(context.Context, *EraseActorRequest) (*EraseActorResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.EraseActor is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) AcquireActivities(context.Context, *AcquireActivitiesRequest) (*AcquireActivitiesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.AcquireActivities is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) FinishActivities(context.Context, *FinishActivitiesRequest) (*FinishActivitiesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.FinishActivities is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) ChangeActivity(context.Context, *ChangeActivityRequest) (*ChangeActivityResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.ChangeActivity is not implemented"))
 }
 
 // InboxServiceClient is a client for the hedgerow.v1.InboxService service.

@@ -80,6 +80,61 @@ func (AlarmPhase) EnumDescriptor() ([]byte, []int) {
 	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{0}
 }
 
+type ActivityAction int32
+
+const (
+	ActivityAction_ACTIVITY_ACTION_UNSPECIFIED ActivityAction = 0
+	// Ends a back-off, or starts a failed activity again. A stored result is kept, and only `done` is retried.
+	ActivityAction_ACTIVITY_ACTION_RETRY ActivityAction = 1
+	// Like a cancellation by the actor: `done` or `failed` follows.
+	ActivityAction_ACTIVITY_ACTION_CANCEL ActivityAction = 2
+	// Removes the activity without `done` or `failed`, even if it has a result. A running attempt is signaled.
+	ActivityAction_ACTIVITY_ACTION_DISCARD ActivityAction = 3
+)
+
+// Enum value maps for ActivityAction.
+var (
+	ActivityAction_name = map[int32]string{
+		0: "ACTIVITY_ACTION_UNSPECIFIED",
+		1: "ACTIVITY_ACTION_RETRY",
+		2: "ACTIVITY_ACTION_CANCEL",
+		3: "ACTIVITY_ACTION_DISCARD",
+	}
+	ActivityAction_value = map[string]int32{
+		"ACTIVITY_ACTION_UNSPECIFIED": 0,
+		"ACTIVITY_ACTION_RETRY":       1,
+		"ACTIVITY_ACTION_CANCEL":      2,
+		"ACTIVITY_ACTION_DISCARD":     3,
+	}
+)
+
+func (x ActivityAction) Enum() *ActivityAction {
+	p := new(ActivityAction)
+	*p = x
+	return p
+}
+
+func (x ActivityAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ActivityAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_hedgerow_v1_hedgerow_proto_enumTypes[1].Descriptor()
+}
+
+func (ActivityAction) Type() protoreflect.EnumType {
+	return &file_hedgerow_v1_hedgerow_proto_enumTypes[1]
+}
+
+func (x ActivityAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ActivityAction.Descriptor instead.
+func (ActivityAction) EnumDescriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{1}
+}
+
 // The handler that a delivery is for.
 type DeliveryKind int32
 
@@ -119,11 +174,11 @@ func (x DeliveryKind) String() string {
 }
 
 func (DeliveryKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_hedgerow_v1_hedgerow_proto_enumTypes[1].Descriptor()
+	return file_hedgerow_v1_hedgerow_proto_enumTypes[2].Descriptor()
 }
 
 func (DeliveryKind) Type() protoreflect.EnumType {
-	return &file_hedgerow_v1_hedgerow_proto_enumTypes[1]
+	return &file_hedgerow_v1_hedgerow_proto_enumTypes[2]
 }
 
 func (x DeliveryKind) Number() protoreflect.EnumNumber {
@@ -132,7 +187,7 @@ func (x DeliveryKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryKind.Descriptor instead.
 func (DeliveryKind) EnumDescriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{1}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{2}
 }
 
 type StatusRequest struct {
@@ -8653,7 +8708,9 @@ type GetActorResponse struct {
 	// The asked nodes whose steps are missing in `running`.
 	Unreported []*UnreportedNode `protobuf:"bytes,6,rep,name=unreported,proto3" json:"unreported,omitempty"`
 	// What is wrong with these steps and nodes.
-	Problems      []*StepProblem `protobuf:"bytes,7,rep,name=problems,proto3" json:"problems,omitempty"`
+	Problems []*StepProblem `protobuf:"bytes,7,rep,name=problems,proto3" json:"problems,omitempty"`
+	// The unfinished activities, oldest first. Since 0.12.0.
+	Activities    []*ActivityStatus `protobuf:"bytes,8,rep,name=activities,proto3" json:"activities,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8737,6 +8794,860 @@ func (x *GetActorResponse) GetProblems() []*StepProblem {
 	return nil
 }
 
+func (x *GetActorResponse) GetActivities() []*ActivityStatus {
+	if x != nil {
+		return x.Activities
+	}
+	return nil
+}
+
+// An activity that its actor has started, and that has not ended.
+type ActivityStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The actor's key.
+	Key  string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Id   string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// `waiting`: for its first attempt. `running`. `retrying`: it waits for a further attempt. `ending`: its result or
+	// failure is stored, and waits for `done` or `failed`. `failed`: it waits for an operator. Later releases may add phases.
+	Phase string `protobuf:"bytes,4,opt,name=phase,proto3" json:"phase,omitempty"`
+	// Time of the step that has started it.
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	// While it runs, the start of the attempt. Otherwise the time of the next attempt or step. Absent if there is none.
+	Time *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=time,proto3" json:"time,omitempty"`
+	// Number of attempts that have begun.
+	Attempts uint32 `protobuf:"varint,7,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	// The error of the last failed attempt, or of its `done` or `failed`. Empty: none.
+	Error string `protobuf:"bytes,8,opt,name=error,proto3" json:"error,omitempty"`
+	// Whether its cancellation was requested.
+	IsCanceled bool `protobuf:"varint,9,opt,name=is_canceled,json=isCanceled,proto3" json:"is_canceled,omitempty"`
+	// Name of the process that runs the attempt. Empty if none runs, and for a scope that may not write the key.
+	Worker        string `protobuf:"bytes,10,opt,name=worker,proto3" json:"worker,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityStatus) Reset() {
+	*x = ActivityStatus{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityStatus) ProtoMessage() {}
+
+func (x *ActivityStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityStatus.ProtoReflect.Descriptor instead.
+func (*ActivityStatus) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+}
+
+func (x *ActivityStatus) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ActivityStatus) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ActivityStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActivityStatus) GetPhase() string {
+	if x != nil {
+		return x.Phase
+	}
+	return ""
+}
+
+func (x *ActivityStatus) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *ActivityStatus) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *ActivityStatus) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *ActivityStatus) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *ActivityStatus) GetIsCanceled() bool {
+	if x != nil {
+		return x.IsCanceled
+	}
+	return false
+}
+
+func (x *ActivityStatus) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+type ChangeActivityRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The actor's whole key.
+	Key           string         `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Id            string         `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Action        ActivityAction `protobuf:"varint,3,opt,name=action,proto3,enum=hedgerow.v1.ActivityAction" json:"action,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeActivityRequest) Reset() {
+	*x = ChangeActivityRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeActivityRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeActivityRequest) ProtoMessage() {}
+
+func (x *ChangeActivityRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeActivityRequest.ProtoReflect.Descriptor instead.
+func (*ChangeActivityRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+}
+
+func (x *ChangeActivityRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ChangeActivityRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ChangeActivityRequest) GetAction() ActivityAction {
+	if x != nil {
+		return x.Action
+	}
+	return ActivityAction_ACTIVITY_ACTION_UNSPECIFIED
+}
+
+type ChangeActivityResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False: the action does not apply, as a retry of a running activity.
+	Changed bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
+	// The activity after the change. Absent after a discard.
+	Activity      *ActivityStatus `protobuf:"bytes,2,opt,name=activity,proto3" json:"activity,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeActivityResponse) Reset() {
+	*x = ChangeActivityResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeActivityResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeActivityResponse) ProtoMessage() {}
+
+func (x *ChangeActivityResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeActivityResponse.ProtoReflect.Descriptor instead.
+func (*ChangeActivityResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *ChangeActivityResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+func (x *ChangeActivityResponse) GetActivity() *ActivityStatus {
+	if x != nil {
+		return x.Activity
+	}
+	return nil
+}
+
+type AcquireActivitiesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A random id that the process keeps for its life, of at most 64 bytes.
+	Worker string `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Name of the process for operators, such as its host and process id. Maximum 256 bytes.
+	Process string `protobuf:"bytes,2,opt,name=process,proto3" json:"process,omitempty"`
+	// Greater for each call of this `worker`, from 1.
+	Sequence uint32 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// The `sequence` of the newest calls that have failed within the last minute, at most 64. Their attempts are taken back.
+	FailedSequences []uint32 `protobuf:"varint,4,rep,packed,name=failed_sequences,json=failedSequences,proto3" json:"failed_sequences,omitempty"`
+	// All activities that the process declares, also those without capacity. At most 4,096.
+	Offers []*ActivityOffer `protobuf:"bytes,5,rep,name=offers,proto3" json:"offers,omitempty"`
+	// `canceled` of the previous response. The call waits until there is another.
+	KnownCanceled []string `protobuf:"bytes,6,rep,name=known_canceled,json=knownCanceled,proto3" json:"known_canceled,omitempty"`
+	// At most 5 s. The call's deadline must be later.
+	Wait          *durationpb.Duration `protobuf:"bytes,7,opt,name=wait,proto3" json:"wait,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireActivitiesRequest) Reset() {
+	*x = AcquireActivitiesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireActivitiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireActivitiesRequest) ProtoMessage() {}
+
+func (x *AcquireActivitiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireActivitiesRequest.ProtoReflect.Descriptor instead.
+func (*AcquireActivitiesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+}
+
+func (x *AcquireActivitiesRequest) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *AcquireActivitiesRequest) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
+}
+
+func (x *AcquireActivitiesRequest) GetSequence() uint32 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *AcquireActivitiesRequest) GetFailedSequences() []uint32 {
+	if x != nil {
+		return x.FailedSequences
+	}
+	return nil
+}
+
+func (x *AcquireActivitiesRequest) GetOffers() []*ActivityOffer {
+	if x != nil {
+		return x.Offers
+	}
+	return nil
+}
+
+func (x *AcquireActivitiesRequest) GetKnownCanceled() []string {
+	if x != nil {
+		return x.KnownCanceled
+	}
+	return nil
+}
+
+func (x *AcquireActivitiesRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+type ActivityOffer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The state prefix.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The activity's name and retries, as for a named alarm. But the timeout is 600,000 ms if absent, and at most a day.
+	Handler *NamedAlarmHandler `protobuf:"bytes,2,opt,name=handler,proto3" json:"handler,omitempty"`
+	// Number of further attempts that the process can begin at once. 0 while it closes.
+	Capacity      uint32 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityOffer) Reset() {
+	*x = ActivityOffer{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityOffer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityOffer) ProtoMessage() {}
+
+func (x *ActivityOffer) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityOffer.ProtoReflect.Descriptor instead.
+func (*ActivityOffer) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+}
+
+func (x *ActivityOffer) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ActivityOffer) GetHandler() *NamedAlarmHandler {
+	if x != nil {
+		return x.Handler
+	}
+	return nil
+}
+
+func (x *ActivityOffer) GetCapacity() uint32 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+type AcquireActivitiesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Report the end of each with FinishActivities.
+	Attempts []*ActivityAttempt `protobuf:"bytes,1,rep,name=attempts,proto3" json:"attempts,omitempty"`
+	// Lock tokens and ids of this worker's attempts that are canceled, as `TOKEN ID`. Signal those that still run.
+	Canceled []string `protobuf:"bytes,2,rep,name=canceled,proto3" json:"canceled,omitempty"`
+	// The lease of the attempts' locks, for their renewals by RenewClaims or AcquireLock.
+	Lease *durationpb.Duration `protobuf:"bytes,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	// You hold the locks for this long from when you sent the request. It includes the call's wait, so it may exceed `lease`.
+	HeldFor       *durationpb.Duration `protobuf:"bytes,4,opt,name=held_for,json=heldFor,proto3" json:"held_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireActivitiesResponse) Reset() {
+	*x = AcquireActivitiesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireActivitiesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireActivitiesResponse) ProtoMessage() {}
+
+func (x *AcquireActivitiesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireActivitiesResponse.ProtoReflect.Descriptor instead.
+func (*AcquireActivitiesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+}
+
+func (x *AcquireActivitiesResponse) GetAttempts() []*ActivityAttempt {
+	if x != nil {
+		return x.Attempts
+	}
+	return nil
+}
+
+func (x *AcquireActivitiesResponse) GetCanceled() []string {
+	if x != nil {
+		return x.Canceled
+	}
+	return nil
+}
+
+func (x *AcquireActivitiesResponse) GetLease() *durationpb.Duration {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *AcquireActivitiesResponse) GetHeldFor() *durationpb.Duration {
+	if x != nil {
+		return x.HeldFor
+	}
+	return nil
+}
+
+type ActivityAttempt struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The actor's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The same in all attempts of the activity.
+	Id   string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// JSON.
+	Input string `protobuf:"bytes,5,opt,name=input,proto3" json:"input,omitempty"`
+	// From 1. An attempt that does not count has the same number as the next.
+	Attempt uint32 `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// The lock that holds the attempt, and its fencing token.
+	Fence *Fence `protobuf:"bytes,7,opt,name=fence,proto3" json:"fence,omitempty"`
+	// W3C trace context of the step that has started the activity. Empty if that was not traced.
+	Traceparent   string `protobuf:"bytes,8,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityAttempt) Reset() {
+	*x = ActivityAttempt{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityAttempt) ProtoMessage() {}
+
+func (x *ActivityAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityAttempt.ProtoReflect.Descriptor instead.
+func (*ActivityAttempt) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+}
+
+func (x *ActivityAttempt) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ActivityAttempt) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ActivityAttempt) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ActivityAttempt) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActivityAttempt) GetInput() string {
+	if x != nil {
+		return x.Input
+	}
+	return ""
+}
+
+func (x *ActivityAttempt) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *ActivityAttempt) GetFence() *Fence {
+	if x != nil {
+		return x.Fence
+	}
+	return nil
+}
+
+func (x *ActivityAttempt) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
+}
+
+type FinishActivitiesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 256.
+	Attempts      []*FinishedAttempt `protobuf:"bytes,1,rep,name=attempts,proto3" json:"attempts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishActivitiesRequest) Reset() {
+	*x = FinishActivitiesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishActivitiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishActivitiesRequest) ProtoMessage() {}
+
+func (x *FinishActivitiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishActivitiesRequest.ProtoReflect.Descriptor instead.
+func (*FinishActivitiesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+}
+
+func (x *FinishActivitiesRequest) GetAttempts() []*FinishedAttempt {
+	if x != nil {
+		return x.Attempts
+	}
+	return nil
+}
+
+type FinishedAttempt struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// These four are those of the ActivityAttempt.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Key    string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Id     string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	Token  string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	// Types that are valid to be assigned to Outcome:
+	//
+	//	*FinishedAttempt_Result
+	//	*FinishedAttempt_Failure
+	//	*FinishedAttempt_Rejection
+	//	*FinishedAttempt_Interrupted
+	//	*FinishedAttempt_Refused
+	//	*FinishedAttempt_Crashed
+	Outcome       isFinishedAttempt_Outcome `protobuf_oneof:"outcome"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishedAttempt) Reset() {
+	*x = FinishedAttempt{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishedAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishedAttempt) ProtoMessage() {}
+
+func (x *FinishedAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishedAttempt.ProtoReflect.Descriptor instead.
+func (*FinishedAttempt) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+}
+
+func (x *FinishedAttempt) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *FinishedAttempt) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FinishedAttempt) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FinishedAttempt) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *FinishedAttempt) GetOutcome() isFinishedAttempt_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
+func (x *FinishedAttempt) GetResult() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*FinishedAttempt_Result); ok {
+			return x.Result
+		}
+	}
+	return ""
+}
+
+func (x *FinishedAttempt) GetFailure() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*FinishedAttempt_Failure); ok {
+			return x.Failure
+		}
+	}
+	return ""
+}
+
+func (x *FinishedAttempt) GetRejection() *Rejection {
+	if x != nil {
+		if x, ok := x.Outcome.(*FinishedAttempt_Rejection); ok {
+			return x.Rejection
+		}
+	}
+	return nil
+}
+
+func (x *FinishedAttempt) GetInterrupted() bool {
+	if x != nil {
+		if x, ok := x.Outcome.(*FinishedAttempt_Interrupted); ok {
+			return x.Interrupted
+		}
+	}
+	return false
+}
+
+func (x *FinishedAttempt) GetRefused() bool {
+	if x != nil {
+		if x, ok := x.Outcome.(*FinishedAttempt_Refused); ok {
+			return x.Refused
+		}
+	}
+	return false
+}
+
+func (x *FinishedAttempt) GetCrashed() bool {
+	if x != nil {
+		if x, ok := x.Outcome.(*FinishedAttempt_Crashed); ok {
+			return x.Crashed
+		}
+	}
+	return false
+}
+
+type isFinishedAttempt_Outcome interface {
+	isFinishedAttempt_Outcome()
+}
+
+type FinishedAttempt_Result struct {
+	// JSON of at most 64 KiB. A larger or invalid one counts as a failure.
+	Result string `protobuf:"bytes,5,opt,name=result,proto3,oneof"`
+}
+
+type FinishedAttempt_Failure struct {
+	// The message of the handler's error, or of its timeout.
+	Failure string `protobuf:"bytes,6,opt,name=failure,proto3,oneof"`
+}
+
+type FinishedAttempt_Rejection struct {
+	// The handler has thrown `Rejected`, so no further attempt follows.
+	Rejection *Rejection `protobuf:"bytes,7,opt,name=rejection,proto3,oneof"`
+}
+
+type FinishedAttempt_Interrupted struct {
+	// The process has ended the handler, since it closes or has lost the lock. The attempt does not count.
+	Interrupted bool `protobuf:"varint,8,opt,name=interrupted,proto3,oneof"`
+}
+
+type FinishedAttempt_Refused struct {
+	// The handler was not called. The attempt does not count.
+	Refused bool `protobuf:"varint,9,opt,name=refused,proto3,oneof"`
+}
+
+type FinishedAttempt_Crashed struct {
+	// The handler has asked its process to exit, or the process has lost the lock since it was blocked. It counts as a crash.
+	Crashed bool `protobuf:"varint,10,opt,name=crashed,proto3,oneof"`
+}
+
+func (*FinishedAttempt_Result) isFinishedAttempt_Outcome() {}
+
+func (*FinishedAttempt_Failure) isFinishedAttempt_Outcome() {}
+
+func (*FinishedAttempt_Rejection) isFinishedAttempt_Outcome() {}
+
+func (*FinishedAttempt_Interrupted) isFinishedAttempt_Outcome() {}
+
+func (*FinishedAttempt_Refused) isFinishedAttempt_Outcome() {}
+
+func (*FinishedAttempt_Crashed) isFinishedAttempt_Outcome() {}
+
+type FinishActivitiesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishActivitiesResponse) Reset() {
+	*x = FinishActivitiesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishActivitiesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishActivitiesResponse) ProtoMessage() {}
+
+func (x *FinishActivitiesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishActivitiesResponse.ProtoReflect.Descriptor instead.
+func (*FinishActivitiesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+}
+
 // A step of an actor that has begun, and has not ended.
 type RunningStep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -8778,7 +9689,7 @@ type RunningStep struct {
 
 func (x *RunningStep) Reset() {
 	*x = RunningStep{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8790,7 +9701,7 @@ func (x *RunningStep) String() string {
 func (*RunningStep) ProtoMessage() {}
 
 func (x *RunningStep) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8803,7 +9714,7 @@ func (x *RunningStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunningStep.ProtoReflect.Descriptor instead.
 func (*RunningStep) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *RunningStep) GetKey() string {
@@ -8919,7 +9830,7 @@ type UnreportedNode struct {
 
 func (x *UnreportedNode) Reset() {
 	*x = UnreportedNode{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8931,7 +9842,7 @@ func (x *UnreportedNode) String() string {
 func (*UnreportedNode) ProtoMessage() {}
 
 func (x *UnreportedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8944,7 +9855,7 @@ func (x *UnreportedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreportedNode.ProtoReflect.Descriptor instead.
 func (*UnreportedNode) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *UnreportedNode) GetAddress() string {
@@ -8980,7 +9891,7 @@ type ListRunningStepsRequest struct {
 
 func (x *ListRunningStepsRequest) Reset() {
 	*x = ListRunningStepsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8992,7 +9903,7 @@ func (x *ListRunningStepsRequest) String() string {
 func (*ListRunningStepsRequest) ProtoMessage() {}
 
 func (x *ListRunningStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9005,7 +9916,7 @@ func (x *ListRunningStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunningStepsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunningStepsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ListRunningStepsRequest) GetPrefix() string {
@@ -9039,7 +9950,7 @@ type ListRunningStepsResponse struct {
 
 func (x *ListRunningStepsResponse) Reset() {
 	*x = ListRunningStepsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9051,7 +9962,7 @@ func (x *ListRunningStepsResponse) String() string {
 func (*ListRunningStepsResponse) ProtoMessage() {}
 
 func (x *ListRunningStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9064,7 +9975,7 @@ func (x *ListRunningStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunningStepsResponse.ProtoReflect.Descriptor instead.
 func (*ListRunningStepsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ListRunningStepsResponse) GetSteps() []*RunningStep {
@@ -9121,7 +10032,7 @@ type StepProblem struct {
 
 func (x *StepProblem) Reset() {
 	*x = StepProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9133,7 +10044,7 @@ func (x *StepProblem) String() string {
 func (*StepProblem) ProtoMessage() {}
 
 func (x *StepProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9146,7 +10057,7 @@ func (x *StepProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepProblem.ProtoReflect.Descriptor instead.
 func (*StepProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *StepProblem) GetKind() string {
@@ -9210,7 +10121,7 @@ type FullWorker struct {
 
 func (x *FullWorker) Reset() {
 	*x = FullWorker{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9222,7 +10133,7 @@ func (x *FullWorker) String() string {
 func (*FullWorker) ProtoMessage() {}
 
 func (x *FullWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9235,7 +10146,7 @@ func (x *FullWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullWorker.ProtoReflect.Descriptor instead.
 func (*FullWorker) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *FullWorker) GetName() string {
@@ -9284,7 +10195,7 @@ type DeclaredAlarms struct {
 
 func (x *DeclaredAlarms) Reset() {
 	*x = DeclaredAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9296,7 +10207,7 @@ func (x *DeclaredAlarms) String() string {
 func (*DeclaredAlarms) ProtoMessage() {}
 
 func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9309,7 +10220,7 @@ func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclaredAlarms.ProtoReflect.Descriptor instead.
 func (*DeclaredAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *DeclaredAlarms) GetNames() []string {
@@ -9342,7 +10253,7 @@ type ChangeAlarmRequest struct {
 
 func (x *ChangeAlarmRequest) Reset() {
 	*x = ChangeAlarmRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9354,7 +10265,7 @@ func (x *ChangeAlarmRequest) String() string {
 func (*ChangeAlarmRequest) ProtoMessage() {}
 
 func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9367,7 +10278,7 @@ func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ChangeAlarmRequest) GetKey() string {
@@ -9468,7 +10379,7 @@ type ChangeAlarmResponse struct {
 
 func (x *ChangeAlarmResponse) Reset() {
 	*x = ChangeAlarmResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9480,7 +10391,7 @@ func (x *ChangeAlarmResponse) String() string {
 func (*ChangeAlarmResponse) ProtoMessage() {}
 
 func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9493,7 +10404,7 @@ func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ChangeAlarmResponse) GetChanged() bool {
@@ -9539,7 +10450,7 @@ type EraseActorRequest struct {
 
 func (x *EraseActorRequest) Reset() {
 	*x = EraseActorRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9551,7 +10462,7 @@ func (x *EraseActorRequest) String() string {
 func (*EraseActorRequest) ProtoMessage() {}
 
 func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9564,7 +10475,7 @@ func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorRequest.ProtoReflect.Descriptor instead.
 func (*EraseActorRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *EraseActorRequest) GetKey() string {
@@ -9607,7 +10518,7 @@ type EraseActorResponse struct {
 
 func (x *EraseActorResponse) Reset() {
 	*x = EraseActorResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9619,7 +10530,7 @@ func (x *EraseActorResponse) String() string {
 func (*EraseActorResponse) ProtoMessage() {}
 
 func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9632,7 +10543,7 @@ func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorResponse.ProtoReflect.Descriptor instead.
 func (*EraseActorResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *EraseActorResponse) GetHadState() bool {
@@ -9678,7 +10589,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9690,7 +10601,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9703,7 +10614,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 type SchedulesResponse struct {
@@ -9716,7 +10627,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9728,7 +10639,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9741,7 +10652,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -9772,7 +10683,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9784,7 +10695,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9797,7 +10708,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -9878,7 +10789,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9890,7 +10801,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9903,7 +10814,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -9979,7 +10890,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9991,7 +10902,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10004,7 +10915,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -10024,7 +10935,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10036,7 +10947,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10049,7 +10960,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -10072,7 +10983,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10084,7 +10995,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10097,7 +11008,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -10124,7 +11035,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10136,7 +11047,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10149,7 +11060,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -10173,7 +11084,7 @@ type RepeatRunRequest struct {
 
 func (x *RepeatRunRequest) Reset() {
 	*x = RepeatRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10185,7 +11096,7 @@ func (x *RepeatRunRequest) String() string {
 func (*RepeatRunRequest) ProtoMessage() {}
 
 func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10198,7 +11109,7 @@ func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunRequest.ProtoReflect.Descriptor instead.
 func (*RepeatRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RepeatRunRequest) GetName() string {
@@ -10232,7 +11143,7 @@ type RepeatRunResponse struct {
 
 func (x *RepeatRunResponse) Reset() {
 	*x = RepeatRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10244,7 +11155,7 @@ func (x *RepeatRunResponse) String() string {
 func (*RepeatRunResponse) ProtoMessage() {}
 
 func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10257,7 +11168,7 @@ func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunResponse.ProtoReflect.Descriptor instead.
 func (*RepeatRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RepeatRunResponse) GetRun() *RunStatus {
@@ -10275,7 +11186,7 @@ type SharedSchedulesRequest struct {
 
 func (x *SharedSchedulesRequest) Reset() {
 	*x = SharedSchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10287,7 +11198,7 @@ func (x *SharedSchedulesRequest) String() string {
 func (*SharedSchedulesRequest) ProtoMessage() {}
 
 func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10300,7 +11211,7 @@ func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 type SharedSchedulesResponse struct {
@@ -10313,7 +11224,7 @@ type SharedSchedulesResponse struct {
 
 func (x *SharedSchedulesResponse) Reset() {
 	*x = SharedSchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10325,7 +11236,7 @@ func (x *SharedSchedulesResponse) String() string {
 func (*SharedSchedulesResponse) ProtoMessage() {}
 
 func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10338,7 +11249,7 @@ func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *SharedSchedulesResponse) GetSchedules() []*SharedSchedule {
@@ -10360,7 +11271,7 @@ type SharedSchedule struct {
 
 func (x *SharedSchedule) Reset() {
 	*x = SharedSchedule{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10372,7 +11283,7 @@ func (x *SharedSchedule) String() string {
 func (*SharedSchedule) ProtoMessage() {}
 
 func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10385,7 +11296,7 @@ func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedule.ProtoReflect.Descriptor instead.
 func (*SharedSchedule) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *SharedSchedule) GetName() string {
@@ -10412,7 +11323,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10424,7 +11335,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10437,7 +11348,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -10457,7 +11368,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10469,7 +11380,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10482,7 +11393,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -10502,7 +11413,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10514,7 +11425,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10527,7 +11438,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -10547,7 +11458,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10559,7 +11470,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10572,7 +11483,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -10592,7 +11503,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10604,7 +11515,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10617,7 +11528,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -10635,7 +11546,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10647,7 +11558,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10660,7 +11571,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 type AcquireRunRequest struct {
@@ -10702,7 +11613,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10714,7 +11625,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10727,7 +11638,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -10842,7 +11753,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10854,7 +11765,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10867,7 +11778,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -10923,7 +11834,7 @@ type AwaitRunsRequest struct {
 
 func (x *AwaitRunsRequest) Reset() {
 	*x = AwaitRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10935,7 +11846,7 @@ func (x *AwaitRunsRequest) String() string {
 func (*AwaitRunsRequest) ProtoMessage() {}
 
 func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10948,7 +11859,7 @@ func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *AwaitRunsRequest) GetSchedules() []*AcquireRunRequest {
@@ -10968,7 +11879,7 @@ type AwaitRunsResponse struct {
 
 func (x *AwaitRunsResponse) Reset() {
 	*x = AwaitRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10980,7 +11891,7 @@ func (x *AwaitRunsResponse) String() string {
 func (*AwaitRunsResponse) ProtoMessage() {}
 
 func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10993,7 +11904,7 @@ func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *AwaitRunsResponse) GetDue() []uint32 {
@@ -11017,7 +11928,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11029,7 +11940,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11042,7 +11953,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -11079,7 +11990,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11091,7 +12002,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11104,7 +12015,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -11131,7 +12042,7 @@ type RenewRunsRequest struct {
 
 func (x *RenewRunsRequest) Reset() {
 	*x = RenewRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11143,7 +12054,7 @@ func (x *RenewRunsRequest) String() string {
 func (*RenewRunsRequest) ProtoMessage() {}
 
 func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11156,7 +12067,7 @@ func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RenewRunsRequest) GetRuns() []*RenewRunRequest {
@@ -11176,7 +12087,7 @@ type RenewRunsResponse struct {
 
 func (x *RenewRunsResponse) Reset() {
 	*x = RenewRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11188,7 +12099,7 @@ func (x *RenewRunsResponse) String() string {
 func (*RenewRunsResponse) ProtoMessage() {}
 
 func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11201,7 +12112,7 @@ func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RenewRunsResponse) GetRenewals() []*RunRenewal {
@@ -11228,7 +12139,7 @@ type RunRenewal struct {
 
 func (x *RunRenewal) Reset() {
 	*x = RunRenewal{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11240,7 +12151,7 @@ func (x *RunRenewal) String() string {
 func (*RunRenewal) ProtoMessage() {}
 
 func (x *RunRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11253,7 +12164,7 @@ func (x *RunRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRenewal.ProtoReflect.Descriptor instead.
 func (*RunRenewal) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RunRenewal) GetLease() *durationpb.Duration {
@@ -11305,7 +12216,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11317,7 +12228,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11330,7 +12241,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -11378,7 +12289,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11390,7 +12301,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11403,7 +12314,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -11428,7 +12339,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11440,7 +12351,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11453,7 +12364,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -11491,7 +12402,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11503,7 +12414,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11516,7 +12427,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -11555,7 +12466,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11567,7 +12478,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11580,7 +12491,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -11641,7 +12552,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11653,7 +12564,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11666,7 +12577,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -11787,7 +12698,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11799,7 +12710,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11812,7 +12723,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -11847,7 +12758,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11859,7 +12770,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11872,7 +12783,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -11900,7 +12811,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11912,7 +12823,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11925,7 +12836,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -11951,7 +12862,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11963,7 +12874,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11976,7 +12887,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -11994,7 +12905,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12006,7 +12917,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12019,7 +12930,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 type SpillStatsRequest struct {
@@ -12032,7 +12943,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12044,7 +12955,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12057,7 +12968,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -12076,7 +12987,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12088,7 +12999,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12101,7 +13012,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -12122,7 +13033,7 @@ type SpillOpenRequest struct {
 
 func (x *SpillOpenRequest) Reset() {
 	*x = SpillOpenRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12134,7 +13045,7 @@ func (x *SpillOpenRequest) String() string {
 func (*SpillOpenRequest) ProtoMessage() {}
 
 func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12147,7 +13058,7 @@ func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
 func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *SpillOpenRequest) GetName() string {
@@ -12173,7 +13084,7 @@ type SpillOpenResponse struct {
 
 func (x *SpillOpenResponse) Reset() {
 	*x = SpillOpenResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12185,7 +13096,7 @@ func (x *SpillOpenResponse) String() string {
 func (*SpillOpenResponse) ProtoMessage() {}
 
 func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12198,7 +13109,7 @@ func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
 func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *SpillOpenResponse) GetStore() *SpillStatus {
@@ -12218,7 +13129,7 @@ type SpillFindRequest struct {
 
 func (x *SpillFindRequest) Reset() {
 	*x = SpillFindRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12230,7 +13141,7 @@ func (x *SpillFindRequest) String() string {
 func (*SpillFindRequest) ProtoMessage() {}
 
 func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12243,7 +13154,7 @@ func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
 func (*SpillFindRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *SpillFindRequest) GetStore() string {
@@ -12262,7 +13173,7 @@ type SpillFindResponse struct {
 
 func (x *SpillFindResponse) Reset() {
 	*x = SpillFindResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12274,7 +13185,7 @@ func (x *SpillFindResponse) String() string {
 func (*SpillFindResponse) ProtoMessage() {}
 
 func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12287,7 +13198,7 @@ func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
 func (*SpillFindResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *SpillFindResponse) GetStore() *SpillStatus {
@@ -12314,7 +13225,7 @@ type SpillAppendRequest struct {
 
 func (x *SpillAppendRequest) Reset() {
 	*x = SpillAppendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12326,7 +13237,7 @@ func (x *SpillAppendRequest) String() string {
 func (*SpillAppendRequest) ProtoMessage() {}
 
 func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12339,7 +13250,7 @@ func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
 func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *SpillAppendRequest) GetHandle() string {
@@ -12380,7 +13291,7 @@ type SpillAppendResponse struct {
 
 func (x *SpillAppendResponse) Reset() {
 	*x = SpillAppendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12392,7 +13303,7 @@ func (x *SpillAppendResponse) String() string {
 func (*SpillAppendResponse) ProtoMessage() {}
 
 func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12405,7 +13316,7 @@ func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
 func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *SpillAppendResponse) GetWriter() uint64 {
@@ -12429,7 +13340,7 @@ type SpillFetchRequest struct {
 
 func (x *SpillFetchRequest) Reset() {
 	*x = SpillFetchRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12441,7 +13352,7 @@ func (x *SpillFetchRequest) String() string {
 func (*SpillFetchRequest) ProtoMessage() {}
 
 func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12454,7 +13365,7 @@ func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
 func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *SpillFetchRequest) GetHandle() string {
@@ -12490,7 +13401,7 @@ type SpillFetchResponse struct {
 
 func (x *SpillFetchResponse) Reset() {
 	*x = SpillFetchResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12502,7 +13413,7 @@ func (x *SpillFetchResponse) String() string {
 func (*SpillFetchResponse) ProtoMessage() {}
 
 func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12515,7 +13426,7 @@ func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
 func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SpillFetchResponse) GetRecords() *ByteBatch {
@@ -12542,7 +13453,7 @@ type SpillFreeRequest struct {
 
 func (x *SpillFreeRequest) Reset() {
 	*x = SpillFreeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12554,7 +13465,7 @@ func (x *SpillFreeRequest) String() string {
 func (*SpillFreeRequest) ProtoMessage() {}
 
 func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12567,7 +13478,7 @@ func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
 func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SpillFreeRequest) GetHandle() string {
@@ -12585,7 +13496,7 @@ type SpillFreeResponse struct {
 
 func (x *SpillFreeResponse) Reset() {
 	*x = SpillFreeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12597,7 +13508,7 @@ func (x *SpillFreeResponse) String() string {
 func (*SpillFreeResponse) ProtoMessage() {}
 
 func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12610,7 +13521,7 @@ func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
 func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
 }
 
 type BatchReadsRequest struct {
@@ -12623,7 +13534,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12635,7 +13546,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12648,7 +13559,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -12668,7 +13579,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12680,7 +13591,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12693,7 +13604,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -12713,7 +13624,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12725,7 +13636,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12738,7 +13649,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -12758,7 +13669,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12770,7 +13681,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12783,7 +13694,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -12803,7 +13714,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12815,7 +13726,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12828,7 +13739,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -12848,7 +13759,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12860,7 +13771,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12873,7 +13784,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -12897,7 +13808,7 @@ type RenewClaimsRequest struct {
 
 func (x *RenewClaimsRequest) Reset() {
 	*x = RenewClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12909,7 +13820,7 @@ func (x *RenewClaimsRequest) String() string {
 func (*RenewClaimsRequest) ProtoMessage() {}
 
 func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12922,7 +13833,7 @@ func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsRequest.ProtoReflect.Descriptor instead.
 func (*RenewClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *RenewClaimsRequest) GetLocks() []*AcquireLockRequest {
@@ -12956,7 +13867,7 @@ type RenewClaimsResponse struct {
 
 func (x *RenewClaimsResponse) Reset() {
 	*x = RenewClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12968,7 +13879,7 @@ func (x *RenewClaimsResponse) String() string {
 func (*RenewClaimsResponse) ProtoMessage() {}
 
 func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12981,7 +13892,7 @@ func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsResponse.ProtoReflect.Descriptor instead.
 func (*RenewClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *RenewClaimsResponse) GetLease() *durationpb.Duration {
@@ -13031,7 +13942,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13043,7 +13954,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13056,7 +13967,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -13111,7 +14022,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13123,7 +14034,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13136,7 +14047,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -13220,7 +14131,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13232,7 +14143,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13245,7 +14156,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -13291,7 +14202,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13303,7 +14214,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13316,7 +14227,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -13363,7 +14274,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13375,7 +14286,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13388,7 +14299,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -13416,14 +14327,16 @@ type StateHandler struct {
 	// only while the prefix's messages, alarms or queued calls have less than a quarter of them. Absent or 0: no limit.
 	MaxThreads *uint32 `protobuf:"varint,7,opt,name=max_threads,json=maxThreads,proto3,oneof" json:"max_threads,omitempty"`
 	// The methods of a typed actor. A call goes to a worker that has its method, if there is one. Absent: unknown.
-	Methods       *MethodNames `protobuf:"bytes,8,opt,name=methods,proto3" json:"methods,omitempty"`
+	Methods *MethodNames `protobuf:"bytes,8,opt,name=methods,proto3" json:"methods,omitempty"`
+	// The activities of a typed actor: at most 64, with different names. Since 0.12.0.
+	Activities    []*ActivityHandler `protobuf:"bytes,9,rep,name=activities,proto3" json:"activities,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13435,7 +14348,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13448,7 +14361,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -13507,6 +14420,77 @@ func (x *StateHandler) GetMethods() *MethodNames {
 	return nil
 }
 
+func (x *StateHandler) GetActivities() []*ActivityHandler {
+	if x != nil {
+		return x.Activities
+	}
+	return nil
+}
+
+// The steps that end an activity. AcquireActivities has its attempts.
+type ActivityHandler struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 64 ASCII letters, digits, `_` and `-`. It begins with a letter.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Without `done`, a result ends the activity without a step.
+	HasDone bool `protobuf:"varint,2,opt,name=has_done,json=hasDone,proto3" json:"has_done,omitempty"`
+	// Without `failed`, a canceled activity ends without a step, and a failed one waits for an operator.
+	HasFailed     bool `protobuf:"varint,3,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityHandler) Reset() {
+	*x = ActivityHandler{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityHandler) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityHandler) ProtoMessage() {}
+
+func (x *ActivityHandler) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityHandler.ProtoReflect.Descriptor instead.
+func (*ActivityHandler) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
+}
+
+func (x *ActivityHandler) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActivityHandler) GetHasDone() bool {
+	if x != nil {
+		return x.HasDone
+	}
+	return false
+}
+
+func (x *ActivityHandler) GetHasFailed() bool {
+	if x != nil {
+		return x.HasFailed
+	}
+	return false
+}
+
 type MethodNames struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
@@ -13516,7 +14500,7 @@ type MethodNames struct {
 
 func (x *MethodNames) Reset() {
 	*x = MethodNames{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13528,7 +14512,7 @@ func (x *MethodNames) String() string {
 func (*MethodNames) ProtoMessage() {}
 
 func (x *MethodNames) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13541,7 +14525,7 @@ func (x *MethodNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MethodNames.ProtoReflect.Descriptor instead.
 func (*MethodNames) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *MethodNames) GetNames() []string {
@@ -13561,7 +14545,7 @@ type NamedAlarmHandlers struct {
 
 func (x *NamedAlarmHandlers) Reset() {
 	*x = NamedAlarmHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13573,7 +14557,7 @@ func (x *NamedAlarmHandlers) String() string {
 func (*NamedAlarmHandlers) ProtoMessage() {}
 
 func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13586,7 +14570,7 @@ func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandlers.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *NamedAlarmHandlers) GetHandlers() []*NamedAlarmHandler {
@@ -13616,7 +14600,7 @@ type NamedAlarmHandler struct {
 
 func (x *NamedAlarmHandler) Reset() {
 	*x = NamedAlarmHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13628,7 +14612,7 @@ func (x *NamedAlarmHandler) String() string {
 func (*NamedAlarmHandler) ProtoMessage() {}
 
 func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13641,7 +14625,7 @@ func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandler.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *NamedAlarmHandler) GetName() string {
@@ -13714,7 +14698,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13726,7 +14710,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13739,7 +14723,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -13857,7 +14841,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13869,7 +14853,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13882,7 +14866,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -13952,7 +14936,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13964,7 +14948,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13977,7 +14961,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -14031,7 +15015,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14043,7 +15027,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14056,7 +15040,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -14121,7 +15105,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14133,7 +15117,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14146,7 +15130,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -14189,7 +15173,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14201,7 +15185,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14214,7 +15198,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -14288,7 +15272,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14300,7 +15284,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14313,7 +15297,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -14355,7 +15339,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14367,7 +15351,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14380,7 +15364,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -14460,7 +15444,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14472,7 +15456,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14485,7 +15469,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -14616,7 +15600,7 @@ type DeliveredStream struct {
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14628,7 +15612,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14641,7 +15625,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -14683,14 +15667,17 @@ type StepInput struct {
 	// Present whenever the handler declares named alarms.
 	NamedAlarms *NamedAlarmTimes `protobuf:"bytes,7,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
 	// Whether the message is a queued call. Like an alarm, refuse it if it cannot begin soon: it then uses no attempt.
-	IsQueued      *bool `protobuf:"varint,8,opt,name=is_queued,json=isQueued,proto3,oneof" json:"is_queued,omitempty"`
+	IsQueued *bool `protobuf:"varint,8,opt,name=is_queued,json=isQueued,proto3,oneof" json:"is_queued,omitempty"`
+	// Present if the step is the `done` or `failed` of an activity. It has `is_queued`, and no message. Its reply is ignored,
+	// and a rejection counts as a failure.
+	ActivityEnd   *ActivityEnd `protobuf:"bytes,9,opt,name=activity_end,json=activityEnd,proto3" json:"activity_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14702,7 +15689,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14715,7 +15702,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -14774,6 +15761,203 @@ func (x *StepInput) GetIsQueued() bool {
 	return false
 }
 
+func (x *StepInput) GetActivityEnd() *ActivityEnd {
+	if x != nil {
+		return x.ActivityEnd
+	}
+	return nil
+}
+
+type ActivityEnd struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// JSON.
+	Input string `protobuf:"bytes,3,opt,name=input,proto3" json:"input,omitempty"`
+	// Types that are valid to be assigned to Outcome:
+	//
+	//	*ActivityEnd_Result
+	//	*ActivityEnd_Failure
+	Outcome       isActivityEnd_Outcome `protobuf_oneof:"outcome"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityEnd) Reset() {
+	*x = ActivityEnd{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityEnd) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityEnd) ProtoMessage() {}
+
+func (x *ActivityEnd) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityEnd.ProtoReflect.Descriptor instead.
+func (*ActivityEnd) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
+}
+
+func (x *ActivityEnd) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ActivityEnd) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActivityEnd) GetInput() string {
+	if x != nil {
+		return x.Input
+	}
+	return ""
+}
+
+func (x *ActivityEnd) GetOutcome() isActivityEnd_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
+func (x *ActivityEnd) GetResult() string {
+	if x != nil {
+		if x, ok := x.Outcome.(*ActivityEnd_Result); ok {
+			return x.Result
+		}
+	}
+	return ""
+}
+
+func (x *ActivityEnd) GetFailure() *ActivityFailure {
+	if x != nil {
+		if x, ok := x.Outcome.(*ActivityEnd_Failure); ok {
+			return x.Failure
+		}
+	}
+	return nil
+}
+
+type isActivityEnd_Outcome interface {
+	isActivityEnd_Outcome()
+}
+
+type ActivityEnd_Result struct {
+	// JSON, for `done`.
+	Result string `protobuf:"bytes,4,opt,name=result,proto3,oneof"`
+}
+
+type ActivityEnd_Failure struct {
+	// For `failed`.
+	Failure *ActivityFailure `protobuf:"bytes,5,opt,name=failure,proto3,oneof"`
+}
+
+func (*ActivityEnd_Result) isActivityEnd_Outcome() {}
+
+func (*ActivityEnd_Failure) isActivityEnd_Outcome() {}
+
+type ActivityFailure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `canceled`, `rejected`, or `exhausted` after the last attempt.
+	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The error of the last attempt, or the text of its rejection. It may be empty after a cancellation.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The code of the rejection. Empty for other reasons.
+	Code string `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	// False: no attempt has begun, so the activity has had no effect.
+	HasBegun bool `protobuf:"varint,4,opt,name=has_begun,json=hasBegun,proto3" json:"has_begun,omitempty"`
+	// Number of the attempts that have counted.
+	Attempts      uint32 `protobuf:"varint,5,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityFailure) Reset() {
+	*x = ActivityFailure{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityFailure) ProtoMessage() {}
+
+func (x *ActivityFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityFailure.ProtoReflect.Descriptor instead.
+func (*ActivityFailure) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+}
+
+func (x *ActivityFailure) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ActivityFailure) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ActivityFailure) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ActivityFailure) GetHasBegun() bool {
+	if x != nil {
+		return x.HasBegun
+	}
+	return false
+}
+
+func (x *ActivityFailure) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
 type NamedAlarmTimes struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key's named alarms that have a next attempt, except the one that fires.
@@ -14784,7 +15968,7 @@ type NamedAlarmTimes struct {
 
 func (x *NamedAlarmTimes) Reset() {
 	*x = NamedAlarmTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14796,7 +15980,7 @@ func (x *NamedAlarmTimes) String() string {
 func (*NamedAlarmTimes) ProtoMessage() {}
 
 func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14809,7 +15993,7 @@ func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTimes.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *NamedAlarmTimes) GetTimes() []*NamedAlarmTime {
@@ -14830,7 +16014,7 @@ type NamedAlarmTime struct {
 
 func (x *NamedAlarmTime) Reset() {
 	*x = NamedAlarmTime{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14842,7 +16026,7 @@ func (x *NamedAlarmTime) String() string {
 func (*NamedAlarmTime) ProtoMessage() {}
 
 func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14855,7 +16039,7 @@ func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTime.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTime) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *NamedAlarmTime) GetName() string {
@@ -14887,14 +16071,18 @@ type StepChange struct {
 	// Sets the alarm to this time, in milliseconds since the epoch. It overrides `alarm_in_ms`.
 	AlarmAtMs *float64 `protobuf:"fixed64,5,opt,name=alarm_at_ms,json=alarmAtMs,proto3,oneof" json:"alarm_at_ms,omitempty"`
 	// The changes of named alarms. The fields above concern only the alarm without a name.
-	NamedAlarms   *NamedAlarmChanges `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	NamedAlarms *NamedAlarmChanges `protobuf:"bytes,6,opt,name=named_alarms,json=namedAlarms,proto3" json:"named_alarms,omitempty"`
+	// The activities that the step starts. A key without a state needs `state` too. See DeliveryResult.change_with_activities.
+	StartedActivities []*ActivityStart `protobuf:"bytes,7,rep,name=started_activities,json=startedActivities,proto3" json:"started_activities,omitempty"`
+	// Ids of the activities that the step cancels. An id that the actor does not have is ignored.
+	CanceledActivities []string `protobuf:"bytes,8,rep,name=canceled_activities,json=canceledActivities,proto3" json:"canceled_activities,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14906,7 +16094,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14919,7 +16107,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *StepChange) GetState() string {
@@ -14964,6 +16152,83 @@ func (x *StepChange) GetNamedAlarms() *NamedAlarmChanges {
 	return nil
 }
 
+func (x *StepChange) GetStartedActivities() []*ActivityStart {
+	if x != nil {
+		return x.StartedActivities
+	}
+	return nil
+}
+
+func (x *StepChange) GetCanceledActivities() []string {
+	if x != nil {
+		return x.CanceledActivities
+	}
+	return nil
+}
+
+type ActivityStart struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A new random UUID, in lower case.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// A name that the handler declares.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// JSON of at most 64 KiB.
+	Input         string `protobuf:"bytes,3,opt,name=input,proto3" json:"input,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityStart) Reset() {
+	*x = ActivityStart{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityStart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityStart) ProtoMessage() {}
+
+func (x *ActivityStart) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityStart.ProtoReflect.Descriptor instead.
+func (*ActivityStart) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+}
+
+func (x *ActivityStart) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ActivityStart) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActivityStart) GetInput() string {
+	if x != nil {
+		return x.Input
+	}
+	return ""
+}
+
 type NamedAlarmChanges struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most one for each name.
@@ -14974,7 +16239,7 @@ type NamedAlarmChanges struct {
 
 func (x *NamedAlarmChanges) Reset() {
 	*x = NamedAlarmChanges{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14986,7 +16251,7 @@ func (x *NamedAlarmChanges) String() string {
 func (*NamedAlarmChanges) ProtoMessage() {}
 
 func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14999,7 +16264,7 @@ func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChanges.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChanges) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *NamedAlarmChanges) GetChanges() []*NamedAlarmChange {
@@ -15023,7 +16288,7 @@ type NamedAlarmChange struct {
 
 func (x *NamedAlarmChange) Reset() {
 	*x = NamedAlarmChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15035,7 +16300,7 @@ func (x *NamedAlarmChange) String() string {
 func (*NamedAlarmChange) ProtoMessage() {}
 
 func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15048,7 +16313,7 @@ func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChange.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *NamedAlarmChange) GetName() string {
@@ -15092,7 +16357,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15104,7 +16369,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15117,7 +16382,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *Rejection) GetCode() string {
@@ -15146,7 +16411,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15158,7 +16423,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15171,7 +16436,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -15210,13 +16475,16 @@ type DeliveryResult struct {
 	// With `failure`: whether the process had lost the delivery's grant, or was closing. The node then waits for the renewal
 	// that shows the cause, and may run the step again. If this is absent, it waits briefly after each failure.
 	WasInterrupted *bool `protobuf:"varint,8,opt,name=was_interrupted,json=wasInterrupted,proto3,oneof" json:"was_interrupted,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// In place of `change`, if the step starts or cancels activities. A node of 0.11.0 then fails the step for lack of
+	// `change`, and so never stores a state without its activities.
+	ChangeWithActivities *StepChange `protobuf:"bytes,9,opt,name=change_with_activities,json=changeWithActivities,proto3" json:"change_with_activities,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15228,7 +16496,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15241,7 +16509,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -15313,6 +16581,13 @@ func (x *DeliveryResult) GetWasInterrupted() bool {
 	return false
 }
 
+func (x *DeliveryResult) GetChangeWithActivities() *StepChange {
+	if x != nil {
+		return x.ChangeWithActivities
+	}
+	return nil
+}
+
 type isDeliveryResult_Result interface {
 	isDeliveryResult_Result()
 }
@@ -15346,7 +16621,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15358,7 +16633,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15371,7 +16646,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 type DetachRequest struct {
@@ -15386,7 +16661,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15398,7 +16673,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15411,7 +16686,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -15436,7 +16711,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15448,7 +16723,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15461,7 +16736,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
 }
 
 type LookUpSharderRequest struct {
@@ -15477,7 +16752,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15489,7 +16764,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15502,7 +16777,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -15536,7 +16811,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15548,7 +16823,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15561,7 +16836,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -15605,7 +16880,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15617,7 +16892,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15630,7 +16905,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -15730,7 +17005,7 @@ type ErrorFacts struct {
 
 func (x *ErrorFacts) Reset() {
 	*x = ErrorFacts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15742,7 +17017,7 @@ func (x *ErrorFacts) String() string {
 func (*ErrorFacts) ProtoMessage() {}
 
 func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15755,7 +17030,7 @@ func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFacts.ProtoReflect.Descriptor instead.
 func (*ErrorFacts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ErrorFacts) GetMethod() string {
@@ -15803,7 +17078,7 @@ type CountQueuedCallsRequest struct {
 
 func (x *CountQueuedCallsRequest) Reset() {
 	*x = CountQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15815,7 +17090,7 @@ func (x *CountQueuedCallsRequest) String() string {
 func (*CountQueuedCallsRequest) ProtoMessage() {}
 
 func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15828,7 +17103,7 @@ func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *CountQueuedCallsRequest) GetAskProblems() bool {
@@ -15854,7 +17129,7 @@ type CountQueuedCallsResponse struct {
 
 func (x *CountQueuedCallsResponse) Reset() {
 	*x = CountQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15866,7 +17141,7 @@ func (x *CountQueuedCallsResponse) String() string {
 func (*CountQueuedCallsResponse) ProtoMessage() {}
 
 func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15879,7 +17154,7 @@ func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *CountQueuedCallsResponse) GetHasInbox() bool {
@@ -15921,7 +17196,7 @@ type InboxSetupReport struct {
 
 func (x *InboxSetupReport) Reset() {
 	*x = InboxSetupReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15933,7 +17208,7 @@ func (x *InboxSetupReport) String() string {
 func (*InboxSetupReport) ProtoMessage() {}
 
 func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15946,7 +17221,7 @@ func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
 func (*InboxSetupReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *InboxSetupReport) GetProblems() []*InboxProblem {
@@ -15971,7 +17246,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15983,7 +17258,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15996,7 +17271,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -16045,7 +17320,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16057,7 +17332,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16070,7 +17345,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -16147,7 +17422,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16159,7 +17434,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16172,7 +17447,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -16222,7 +17497,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16234,7 +17509,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16247,7 +17522,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -16288,7 +17563,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16300,7 +17575,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16313,7 +17588,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -16385,7 +17660,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16397,7 +17672,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16410,7 +17685,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -16460,7 +17735,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16472,7 +17747,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16485,7 +17760,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -16515,7 +17790,7 @@ type ImportQueuedCallsRequest struct {
 
 func (x *ImportQueuedCallsRequest) Reset() {
 	*x = ImportQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16527,7 +17802,7 @@ func (x *ImportQueuedCallsRequest) String() string {
 func (*ImportQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16540,7 +17815,7 @@ func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
@@ -16567,7 +17842,7 @@ type ImportQueuedCallsResponse struct {
 
 func (x *ImportQueuedCallsResponse) Reset() {
 	*x = ImportQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16579,7 +17854,7 @@ func (x *ImportQueuedCallsResponse) String() string {
 func (*ImportQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16592,7 +17867,7 @@ func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *ImportQueuedCallsResponse) GetNewIds() []string {
@@ -16620,7 +17895,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16632,7 +17907,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16645,7 +17920,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -16694,7 +17969,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +17981,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +17994,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -16739,7 +18014,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16751,7 +18026,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16764,7 +18039,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -16787,7 +18062,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16799,7 +18074,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16812,7 +18087,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -17522,7 +18797,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\"#\n" +
 	"\x0fGetActorRequest\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"\xf6\x02\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\xb3\x03\n" +
 	"\x10GetActorResponse\x12(\n" +
 	"\x05state\x18\x01 \x01(\v2\x12.hedgerow.v1.EntryR\x05state\x120\n" +
 	"\x06alarms\x18\x02 \x03(\v2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x14\n" +
@@ -17532,8 +18807,74 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"unreported\x18\x06 \x03(\v2\x1b.hedgerow.v1.UnreportedNodeR\n" +
 	"unreported\x124\n" +
-	"\bproblems\x18\a \x03(\v2\x18.hedgerow.v1.StepProblemR\bproblemsB\v\n" +
-	"\t_declared\"\xdb\x03\n" +
+	"\bproblems\x18\a \x03(\v2\x18.hedgerow.v1.StepProblemR\bproblems\x12;\n" +
+	"\n" +
+	"activities\x18\b \x03(\v2\x1b.hedgerow.v1.ActivityStatusR\n" +
+	"activitiesB\v\n" +
+	"\t_declared\"\xb2\x02\n" +
+	"\x0eActivityStatus\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05phase\x18\x04 \x01(\tR\x05phase\x129\n" +
+	"\n" +
+	"start_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x12.\n" +
+	"\x04time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n" +
+	"\battempts\x18\a \x01(\rR\battempts\x12\x14\n" +
+	"\x05error\x18\b \x01(\tR\x05error\x12\x1f\n" +
+	"\vis_canceled\x18\t \x01(\bR\n" +
+	"isCanceled\x12\x16\n" +
+	"\x06worker\x18\n" +
+	" \x01(\tR\x06worker\"n\n" +
+	"\x15ChangeActivityRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x123\n" +
+	"\x06action\x18\x03 \x01(\x0e2\x1b.hedgerow.v1.ActivityActionR\x06action\"k\n" +
+	"\x16ChangeActivityResponse\x12\x18\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged\x127\n" +
+	"\bactivity\x18\x02 \x01(\v2\x1b.hedgerow.v1.ActivityStatusR\bactivity\"\x9d\x02\n" +
+	"\x18AcquireActivitiesRequest\x12\x16\n" +
+	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n" +
+	"\aprocess\x18\x02 \x01(\tR\aprocess\x12\x1a\n" +
+	"\bsequence\x18\x03 \x01(\rR\bsequence\x12)\n" +
+	"\x10failed_sequences\x18\x04 \x03(\rR\x0ffailedSequences\x122\n" +
+	"\x06offers\x18\x05 \x03(\v2\x1a.hedgerow.v1.ActivityOfferR\x06offers\x12%\n" +
+	"\x0eknown_canceled\x18\x06 \x03(\tR\rknownCanceled\x12-\n" +
+	"\x04wait\x18\a \x01(\v2\x19.google.protobuf.DurationR\x04wait\"}\n" +
+	"\rActivityOffer\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x128\n" +
+	"\ahandler\x18\x02 \x01(\v2\x1e.hedgerow.v1.NamedAlarmHandlerR\ahandler\x12\x1a\n" +
+	"\bcapacity\x18\x03 \x01(\rR\bcapacity\"\xd8\x01\n" +
+	"\x19AcquireActivitiesResponse\x128\n" +
+	"\battempts\x18\x01 \x03(\v2\x1c.hedgerow.v1.ActivityAttemptR\battempts\x12\x1a\n" +
+	"\bcanceled\x18\x02 \x03(\tR\bcanceled\x12/\n" +
+	"\x05lease\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x124\n" +
+	"\bheld_for\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\aheldFor\"\xdb\x01\n" +
+	"\x0fActivityAttempt\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x14\n" +
+	"\x05input\x18\x05 \x01(\tR\x05input\x12\x18\n" +
+	"\aattempt\x18\x06 \x01(\rR\aattempt\x12(\n" +
+	"\x05fence\x18\a \x01(\v2\x12.hedgerow.v1.FenceR\x05fence\x12 \n" +
+	"\vtraceparent\x18\b \x01(\tR\vtraceparent\"S\n" +
+	"\x17FinishActivitiesRequest\x128\n" +
+	"\battempts\x18\x01 \x03(\v2\x1c.hedgerow.v1.FinishedAttemptR\battempts\"\xb6\x02\n" +
+	"\x0fFinishedAttempt\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x14\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\x12\x18\n" +
+	"\x06result\x18\x05 \x01(\tH\x00R\x06result\x12\x1a\n" +
+	"\afailure\x18\x06 \x01(\tH\x00R\afailure\x126\n" +
+	"\trejection\x18\a \x01(\v2\x16.hedgerow.v1.RejectionH\x00R\trejection\x12\"\n" +
+	"\vinterrupted\x18\b \x01(\bH\x00R\vinterrupted\x12\x1a\n" +
+	"\arefused\x18\t \x01(\bH\x00R\arefused\x12\x1a\n" +
+	"\acrashed\x18\n" +
+	" \x01(\bH\x00R\acrashedB\t\n" +
+	"\aoutcome\"\x1a\n" +
+	"\x18FinishActivitiesResponse\"\xdb\x03\n" +
 	"\vRunningStep\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -17873,7 +19214,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x0e_knows_workersB\r\n" +
 	"\v_was_worker\"F\n" +
 	"\rStateHandlers\x125\n" +
-	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xa1\x03\n" +
+	"\bhandlers\x18\x01 \x03(\v2\x19.hedgerow.v1.StateHandlerR\bhandlers\"\xdf\x03\n" +
 	"\fStateHandler\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n" +
 	"\rhandles_alarm\x18\x02 \x01(\bR\fhandlesAlarm\x12(\n" +
@@ -17883,11 +19224,19 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fnamed_alarms\x18\x06 \x01(\v2\x1f.hedgerow.v1.NamedAlarmHandlersR\vnamedAlarms\x12$\n" +
 	"\vmax_threads\x18\a \x01(\rH\x02R\n" +
 	"maxThreads\x88\x01\x01\x122\n" +
-	"\amethods\x18\b \x01(\v2\x18.hedgerow.v1.MethodNamesR\amethodsB\n" +
+	"\amethods\x18\b \x01(\v2\x18.hedgerow.v1.MethodNamesR\amethods\x12<\n" +
+	"\n" +
+	"activities\x18\t \x03(\v2\x1c.hedgerow.v1.ActivityHandlerR\n" +
+	"activitiesB\n" +
 	"\n" +
 	"\b_versionB\x18\n" +
 	"\x16_max_concurrent_alarmsB\x0e\n" +
-	"\f_max_threads\"#\n" +
+	"\f_max_threads\"_\n" +
+	"\x0fActivityHandler\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
+	"\bhas_done\x18\x02 \x01(\bR\ahasDone\x12\x1d\n" +
+	"\n" +
+	"has_failed\x18\x03 \x01(\bR\thasFailed\"#\n" +
 	"\vMethodNames\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"P\n" +
 	"\x12NamedAlarmHandlers\x12:\n" +
@@ -18019,7 +19368,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"batchBytes\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xec\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x03\n" +
 	"\tStepInput\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
 	"\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n" +
@@ -18030,18 +19379,32 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"alarm_name\x18\x06 \x01(\tH\x02R\talarmName\x88\x01\x01\x12?\n" +
 	"\fnamed_alarms\x18\a \x01(\v2\x1c.hedgerow.v1.NamedAlarmTimesR\vnamedAlarms\x12 \n" +
-	"\tis_queued\x18\b \x01(\bH\x03R\bisQueued\x88\x01\x01B\b\n" +
+	"\tis_queued\x18\b \x01(\bH\x03R\bisQueued\x88\x01\x01\x12;\n" +
+	"\factivity_end\x18\t \x01(\v2\x18.hedgerow.v1.ActivityEndR\vactivityEndB\b\n" +
 	"\x06_stateB\n" +
 	"\n" +
 	"\b_time_msB\r\n" +
 	"\v_alarm_nameB\f\n" +
 	"\n" +
-	"_is_queued\"D\n" +
+	"_is_queued\"\xa6\x01\n" +
+	"\vActivityEnd\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05input\x18\x03 \x01(\tR\x05input\x12\x18\n" +
+	"\x06result\x18\x04 \x01(\tH\x00R\x06result\x128\n" +
+	"\afailure\x18\x05 \x01(\v2\x1c.hedgerow.v1.ActivityFailureH\x00R\afailureB\t\n" +
+	"\aoutcome\"\x90\x01\n" +
+	"\x0fActivityFailure\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\x12\x1b\n" +
+	"\thas_begun\x18\x04 \x01(\bR\bhasBegun\x12\x1a\n" +
+	"\battempts\x18\x05 \x01(\rR\battempts\"D\n" +
 	"\x0fNamedAlarmTimes\x121\n" +
 	"\x05times\x18\x01 \x03(\v2\x1b.hedgerow.v1.NamedAlarmTimeR\x05times\"9\n" +
 	"\x0eNamedAlarmTime\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n" +
-	"\x05at_ms\x18\x02 \x01(\x01R\x04atMs\"\x99\x02\n" +
+	"\x05at_ms\x18\x02 \x01(\x01R\x04atMs\"\x95\x03\n" +
 	"\n" +
 	"StepChange\x12\x19\n" +
 	"\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n" +
@@ -18049,10 +19412,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fcancel_alarm\x18\x03 \x01(\bR\vcancelAlarm\x12\x16\n" +
 	"\x06delete\x18\x04 \x01(\bR\x06delete\x12#\n" +
 	"\valarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01\x12A\n" +
-	"\fnamed_alarms\x18\x06 \x01(\v2\x1e.hedgerow.v1.NamedAlarmChangesR\vnamedAlarmsB\b\n" +
+	"\fnamed_alarms\x18\x06 \x01(\v2\x1e.hedgerow.v1.NamedAlarmChangesR\vnamedAlarms\x12I\n" +
+	"\x12started_activities\x18\a \x03(\v2\x1a.hedgerow.v1.ActivityStartR\x11startedActivities\x12/\n" +
+	"\x13canceled_activities\x18\b \x03(\tR\x12canceledActivitiesB\b\n" +
 	"\x06_stateB\x0e\n" +
 	"\f_alarm_in_msB\x0e\n" +
-	"\f_alarm_at_ms\"L\n" +
+	"\f_alarm_at_ms\"I\n" +
+	"\rActivityStart\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05input\x18\x03 \x01(\tR\x05input\"L\n" +
 	"\x11NamedAlarmChanges\x127\n" +
 	"\achanges\x18\x01 \x03(\v2\x1d.hedgerow.v1.NamedAlarmChangeR\achanges\"\xb3\x01\n" +
 	"\x10NamedAlarmChange\x12\x12\n" +
@@ -18069,7 +19438,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
 	"attachment\x125\n" +
-	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\xde\x02\n" +
+	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\xad\x03\n" +
 	"\x0eDeliveryResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x05reply\x18\x02 \x01(\fH\x00R\x05reply\x12\x1a\n" +
@@ -18079,7 +19448,8 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06change\x18\x06 \x01(\v2\x17.hedgerow.v1.StepChangeR\x06change\x12\"\n" +
 	"\n" +
 	"has_exited\x18\a \x01(\bH\x01R\thasExited\x88\x01\x01\x12,\n" +
-	"\x0fwas_interrupted\x18\b \x01(\bH\x02R\x0ewasInterrupted\x88\x01\x01B\b\n" +
+	"\x0fwas_interrupted\x18\b \x01(\bH\x02R\x0ewasInterrupted\x88\x01\x01\x12M\n" +
+	"\x16change_with_activities\x18\t \x01(\v2\x17.hedgerow.v1.StepChangeR\x14changeWithActivitiesB\b\n" +
 	"\x06resultB\r\n" +
 	"\v_has_exitedB\x12\n" +
 	"\x10_was_interrupted\"\x1a\n" +
@@ -18199,7 +19569,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n" +
 	"\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n" +
-	"\x12ALARM_PHASE_FAILED\x10\x03*y\n" +
+	"\x12ALARM_PHASE_FAILED\x10\x03*\x85\x01\n" +
+	"\x0eActivityAction\x12\x1f\n" +
+	"\x1bACTIVITY_ACTION_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15ACTIVITY_ACTION_RETRY\x10\x01\x12\x1a\n" +
+	"\x16ACTIVITY_ACTION_CANCEL\x10\x02\x12\x1b\n" +
+	"\x17ACTIVITY_ACTION_DISCARD\x10\x03*y\n" +
 	"\fDeliveryKind\x12\x1d\n" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
@@ -18293,13 +19668,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\tRenewRuns\x12\x1d.hedgerow.v1.RenewRunsRequest\x1a\x1e.hedgerow.v1.RenewRunsResponse2\xbb\x01\n" +
 	"\x0fScheduleService\x12J\n" +
 	"\tRepeatRun\x12\x1d.hedgerow.v1.RepeatRunRequest\x1a\x1e.hedgerow.v1.RepeatRunResponse\x12\\\n" +
-	"\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xd9\x02\n" +
+	"\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xf9\x04\n" +
 	"\fActorService\x12G\n" +
 	"\bGetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12_\n" +
 	"\x10ListRunningSteps\x12$.hedgerow.v1.ListRunningStepsRequest\x1a%.hedgerow.v1.ListRunningStepsResponse\x12P\n" +
 	"\vChangeAlarm\x12\x1f.hedgerow.v1.ChangeAlarmRequest\x1a .hedgerow.v1.ChangeAlarmResponse\x12M\n" +
 	"\n" +
-	"EraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse2\xf9\x03\n" +
+	"EraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse\x12b\n" +
+	"\x11AcquireActivities\x12%.hedgerow.v1.AcquireActivitiesRequest\x1a&.hedgerow.v1.AcquireActivitiesResponse\x12_\n" +
+	"\x10FinishActivities\x12$.hedgerow.v1.FinishActivitiesRequest\x1a%.hedgerow.v1.FinishActivitiesResponse\x12Y\n" +
+	"\x0eChangeActivity\x12\".hedgerow.v1.ChangeActivityRequest\x1a#.hedgerow.v1.ChangeActivityResponse2\xf9\x03\n" +
 	"\fInboxService\x12_\n" +
 	"\x10CountQueuedCalls\x12$.hedgerow.v1.CountQueuedCallsRequest\x1a%.hedgerow.v1.CountQueuedCallsResponse\x12\\\n" +
 	"\x0fListQueuedCalls\x12#.hedgerow.v1.ListQueuedCallsRequest\x1a$.hedgerow.v1.ListQueuedCallsResponse\x12_\n" +
@@ -18320,656 +19698,696 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 	return file_hedgerow_v1_hedgerow_proto_rawDescData
 }
 
-var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 256)
+var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 270)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
-	(DeliveryKind)(0),                  // 1: hedgerow.v1.DeliveryKind
-	(*StatusRequest)(nil),              // 2: hedgerow.v1.StatusRequest
-	(*StatusResponse)(nil),             // 3: hedgerow.v1.StatusResponse
-	(*WorkerReport)(nil),               // 4: hedgerow.v1.WorkerReport
-	(*PrefixWorkers)(nil),              // 5: hedgerow.v1.PrefixWorkers
-	(*VersionWorkers)(nil),             // 6: hedgerow.v1.VersionWorkers
-	(*CutLink)(nil),                    // 7: hedgerow.v1.CutLink
-	(*HandlerGap)(nil),                 // 8: hedgerow.v1.HandlerGap
-	(*AttachReport)(nil),               // 9: hedgerow.v1.AttachReport
-	(*NodeProcesses)(nil),              // 10: hedgerow.v1.NodeProcesses
-	(*HandlerFailure)(nil),             // 11: hedgerow.v1.HandlerFailure
-	(*ProcessStatus)(nil),              // 12: hedgerow.v1.ProcessStatus
-	(*ClusterReport)(nil),              // 13: hedgerow.v1.ClusterReport
-	(*NodeReport)(nil),                 // 14: hedgerow.v1.NodeReport
-	(*NodeCondition)(nil),              // 15: hedgerow.v1.NodeCondition
-	(*NodeRole)(nil),                   // 16: hedgerow.v1.NodeRole
-	(*ProcessLimits)(nil),              // 17: hedgerow.v1.ProcessLimits
-	(*NodeSettings)(nil),               // 18: hedgerow.v1.NodeSettings
-	(*MemberStatus)(nil),               // 19: hedgerow.v1.MemberStatus
-	(*WatchMembersRequest)(nil),        // 20: hedgerow.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),       // 21: hedgerow.v1.WatchMembersResponse
-	(*PutRequest)(nil),                 // 22: hedgerow.v1.PutRequest
-	(*Fence)(nil),                      // 23: hedgerow.v1.Fence
-	(*PutResponse)(nil),                // 24: hedgerow.v1.PutResponse
-	(*TransactRequest)(nil),            // 25: hedgerow.v1.TransactRequest
-	(*KeyCondition)(nil),               // 26: hedgerow.v1.KeyCondition
-	(*KeyPut)(nil),                     // 27: hedgerow.v1.KeyPut
-	(*TransactResponse)(nil),           // 28: hedgerow.v1.TransactResponse
-	(*DeleteRequest)(nil),              // 29: hedgerow.v1.DeleteRequest
-	(*DeleteResponse)(nil),             // 30: hedgerow.v1.DeleteResponse
-	(*PurgeRequest)(nil),               // 31: hedgerow.v1.PurgeRequest
-	(*PurgeResponse)(nil),              // 32: hedgerow.v1.PurgeResponse
-	(*GetRequest)(nil),                 // 33: hedgerow.v1.GetRequest
-	(*GetResponse)(nil),                // 34: hedgerow.v1.GetResponse
-	(*Entry)(nil),                      // 35: hedgerow.v1.Entry
-	(*ListRequest)(nil),                // 36: hedgerow.v1.ListRequest
-	(*ListResponse)(nil),               // 37: hedgerow.v1.ListResponse
-	(*KeysRequest)(nil),                // 38: hedgerow.v1.KeysRequest
-	(*KeysResponse)(nil),               // 39: hedgerow.v1.KeysResponse
-	(*KeyInfo)(nil),                    // 40: hedgerow.v1.KeyInfo
-	(*SendRequest)(nil),                // 41: hedgerow.v1.SendRequest
-	(*SendResponse)(nil),               // 42: hedgerow.v1.SendResponse
-	(*OwnerRequest)(nil),               // 43: hedgerow.v1.OwnerRequest
-	(*OwnerResponse)(nil),              // 44: hedgerow.v1.OwnerResponse
-	(*SendToOwnerRequest)(nil),         // 45: hedgerow.v1.SendToOwnerRequest
-	(*SendToOwnerResponse)(nil),        // 46: hedgerow.v1.SendToOwnerResponse
-	(*SendToOwnerOnceRequest)(nil),     // 47: hedgerow.v1.SendToOwnerOnceRequest
-	(*SendToOwnerOnceResponse)(nil),    // 48: hedgerow.v1.SendToOwnerOnceResponse
-	(*BroadcastRequest)(nil),           // 49: hedgerow.v1.BroadcastRequest
-	(*BroadcastResponse)(nil),          // 50: hedgerow.v1.BroadcastResponse
-	(*StreamToLeaderRequest)(nil),      // 51: hedgerow.v1.StreamToLeaderRequest
-	(*StreamToLeaderOpen)(nil),         // 52: hedgerow.v1.StreamToLeaderOpen
-	(*StreamToLeaderResponse)(nil),     // 53: hedgerow.v1.StreamToLeaderResponse
-	(*StreamBroadcastRequest)(nil),     // 54: hedgerow.v1.StreamBroadcastRequest
-	(*StreamBroadcastOpen)(nil),        // 55: hedgerow.v1.StreamBroadcastOpen
-	(*StreamBroadcastResponse)(nil),    // 56: hedgerow.v1.StreamBroadcastResponse
-	(*StreamFailure)(nil),              // 57: hedgerow.v1.StreamFailure
-	(*ByteBatch)(nil),                  // 58: hedgerow.v1.ByteBatch
-	(*OpenStreamRequest)(nil),          // 59: hedgerow.v1.OpenStreamRequest
-	(*StreamMembers)(nil),              // 60: hedgerow.v1.StreamMembers
-	(*OpenStreamResponse)(nil),         // 61: hedgerow.v1.OpenStreamResponse
-	(*WriteStreamRequest)(nil),         // 62: hedgerow.v1.WriteStreamRequest
-	(*WriteStreamResponse)(nil),        // 63: hedgerow.v1.WriteStreamResponse
-	(*ReadStreamRequest)(nil),          // 64: hedgerow.v1.ReadStreamRequest
-	(*ReadStreamResponse)(nil),         // 65: hedgerow.v1.ReadStreamResponse
-	(*AwaitStreamsRequest)(nil),        // 66: hedgerow.v1.AwaitStreamsRequest
-	(*AwaitStreamsResponse)(nil),       // 67: hedgerow.v1.AwaitStreamsResponse
-	(*StreamPart)(nil),                 // 68: hedgerow.v1.StreamPart
-	(*CloseStreamRequest)(nil),         // 69: hedgerow.v1.CloseStreamRequest
-	(*CloseStreamResponse)(nil),        // 70: hedgerow.v1.CloseStreamResponse
-	(*WatchLogRequest)(nil),            // 71: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),           // 72: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),         // 73: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),        // 74: hedgerow.v1.WatchPrefixResponse
-	(*PublishRequest)(nil),             // 75: hedgerow.v1.PublishRequest
-	(*TopicMessage)(nil),               // 76: hedgerow.v1.TopicMessage
-	(*PublishResponse)(nil),            // 77: hedgerow.v1.PublishResponse
-	(*SubscribeRequest)(nil),           // 78: hedgerow.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),          // 79: hedgerow.v1.SubscribeResponse
-	(*WatchFeedRequest)(nil),           // 80: hedgerow.v1.WatchFeedRequest
-	(*WatchFeedResponse)(nil),          // 81: hedgerow.v1.WatchFeedResponse
-	(*FeedItemsOpened)(nil),            // 82: hedgerow.v1.FeedItemsOpened
-	(*FeedFailure)(nil),                // 83: hedgerow.v1.FeedFailure
-	(*FeedItem)(nil),                   // 84: hedgerow.v1.FeedItem
-	(*ChangeFeedRequest)(nil),          // 85: hedgerow.v1.ChangeFeedRequest
-	(*ChangeFeedResponse)(nil),         // 86: hedgerow.v1.ChangeFeedResponse
-	(*AcquireLockRequest)(nil),         // 87: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),        // 88: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),         // 89: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),        // 90: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),    // 91: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil),   // 92: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),    // 93: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil),   // 94: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),          // 95: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),         // 96: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),              // 97: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),             // 98: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),                // 99: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                   // 100: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),          // 101: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),         // 102: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),        // 103: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),       // 104: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),            // 105: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),           // 106: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),              // 107: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),             // 108: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),                 // 109: hedgerow.v1.ShardOwner
-	(*StatePrefixesRequest)(nil),       // 110: hedgerow.v1.StatePrefixesRequest
-	(*StatePrefixesResponse)(nil),      // 111: hedgerow.v1.StatePrefixesResponse
-	(*StateHistoryTimes)(nil),          // 112: hedgerow.v1.StateHistoryTimes
-	(*AddStatePrefixRequest)(nil),      // 113: hedgerow.v1.AddStatePrefixRequest
-	(*AddStatePrefixResponse)(nil),     // 114: hedgerow.v1.AddStatePrefixResponse
-	(*RemoveStatePrefixRequest)(nil),   // 115: hedgerow.v1.RemoveStatePrefixRequest
-	(*RemoveStatePrefixResponse)(nil),  // 116: hedgerow.v1.RemoveStatePrefixResponse
-	(*AlarmCountsRequest)(nil),         // 117: hedgerow.v1.AlarmCountsRequest
-	(*AlarmCountsResponse)(nil),        // 118: hedgerow.v1.AlarmCountsResponse
-	(*PrefixAlarms)(nil),               // 119: hedgerow.v1.PrefixAlarms
-	(*LateAlarmCause)(nil),             // 120: hedgerow.v1.LateAlarmCause
-	(*AlarmsRequest)(nil),              // 121: hedgerow.v1.AlarmsRequest
-	(*AlarmsResponse)(nil),             // 122: hedgerow.v1.AlarmsResponse
-	(*AlarmStatus)(nil),                // 123: hedgerow.v1.AlarmStatus
-	(*RetryAlarmsRequest)(nil),         // 124: hedgerow.v1.RetryAlarmsRequest
-	(*RetryAlarmsResponse)(nil),        // 125: hedgerow.v1.RetryAlarmsResponse
-	(*SkippedKeys)(nil),                // 126: hedgerow.v1.SkippedKeys
-	(*GetActorRequest)(nil),            // 127: hedgerow.v1.GetActorRequest
-	(*GetActorResponse)(nil),           // 128: hedgerow.v1.GetActorResponse
-	(*RunningStep)(nil),                // 129: hedgerow.v1.RunningStep
-	(*UnreportedNode)(nil),             // 130: hedgerow.v1.UnreportedNode
-	(*ListRunningStepsRequest)(nil),    // 131: hedgerow.v1.ListRunningStepsRequest
-	(*ListRunningStepsResponse)(nil),   // 132: hedgerow.v1.ListRunningStepsResponse
-	(*StepProblem)(nil),                // 133: hedgerow.v1.StepProblem
-	(*FullWorker)(nil),                 // 134: hedgerow.v1.FullWorker
-	(*DeclaredAlarms)(nil),             // 135: hedgerow.v1.DeclaredAlarms
-	(*ChangeAlarmRequest)(nil),         // 136: hedgerow.v1.ChangeAlarmRequest
-	(*ChangeAlarmResponse)(nil),        // 137: hedgerow.v1.ChangeAlarmResponse
-	(*EraseActorRequest)(nil),          // 138: hedgerow.v1.EraseActorRequest
-	(*EraseActorResponse)(nil),         // 139: hedgerow.v1.EraseActorResponse
-	(*SchedulesRequest)(nil),           // 140: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),          // 141: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),             // 142: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                  // 143: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),        // 144: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),       // 145: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),         // 146: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),        // 147: hedgerow.v1.RunScheduleResponse
-	(*RepeatRunRequest)(nil),           // 148: hedgerow.v1.RepeatRunRequest
-	(*RepeatRunResponse)(nil),          // 149: hedgerow.v1.RepeatRunResponse
-	(*SharedSchedulesRequest)(nil),     // 150: hedgerow.v1.SharedSchedulesRequest
-	(*SharedSchedulesResponse)(nil),    // 151: hedgerow.v1.SharedSchedulesResponse
-	(*SharedSchedule)(nil),             // 152: hedgerow.v1.SharedSchedule
-	(*PauseScheduleRequest)(nil),       // 153: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),      // 154: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),      // 155: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),     // 156: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),      // 157: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),     // 158: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),          // 159: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),         // 160: hedgerow.v1.AcquireRunResponse
-	(*AwaitRunsRequest)(nil),           // 161: hedgerow.v1.AwaitRunsRequest
-	(*AwaitRunsResponse)(nil),          // 162: hedgerow.v1.AwaitRunsResponse
-	(*RenewRunRequest)(nil),            // 163: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),           // 164: hedgerow.v1.RenewRunResponse
-	(*RenewRunsRequest)(nil),           // 165: hedgerow.v1.RenewRunsRequest
-	(*RenewRunsResponse)(nil),          // 166: hedgerow.v1.RenewRunsResponse
-	(*RunRenewal)(nil),                 // 167: hedgerow.v1.RunRenewal
-	(*FinishRunRequest)(nil),           // 168: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),          // 169: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),          // 170: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),                // 171: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),         // 172: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),                // 173: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                  // 174: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),           // 175: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),          // 176: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),          // 177: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),         // 178: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),          // 179: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),         // 180: hedgerow.v1.SpillStatsResponse
-	(*SpillOpenRequest)(nil),           // 181: hedgerow.v1.SpillOpenRequest
-	(*SpillOpenResponse)(nil),          // 182: hedgerow.v1.SpillOpenResponse
-	(*SpillFindRequest)(nil),           // 183: hedgerow.v1.SpillFindRequest
-	(*SpillFindResponse)(nil),          // 184: hedgerow.v1.SpillFindResponse
-	(*SpillAppendRequest)(nil),         // 185: hedgerow.v1.SpillAppendRequest
-	(*SpillAppendResponse)(nil),        // 186: hedgerow.v1.SpillAppendResponse
-	(*SpillFetchRequest)(nil),          // 187: hedgerow.v1.SpillFetchRequest
-	(*SpillFetchResponse)(nil),         // 188: hedgerow.v1.SpillFetchResponse
-	(*SpillFreeRequest)(nil),           // 189: hedgerow.v1.SpillFreeRequest
-	(*SpillFreeResponse)(nil),          // 190: hedgerow.v1.SpillFreeResponse
-	(*BatchReadsRequest)(nil),          // 191: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),         // 192: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),         // 193: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),        // 194: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),         // 195: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),        // 196: hedgerow.v1.BatchClaimsResponse
-	(*RenewClaimsRequest)(nil),         // 197: hedgerow.v1.RenewClaimsRequest
-	(*RenewClaimsResponse)(nil),        // 198: hedgerow.v1.RenewClaimsResponse
-	(*BatchedCall)(nil),                // 199: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),              // 200: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),               // 201: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),              // 202: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),              // 203: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),               // 204: hedgerow.v1.StateHandler
-	(*MethodNames)(nil),                // 205: hedgerow.v1.MethodNames
-	(*NamedAlarmHandlers)(nil),         // 206: hedgerow.v1.NamedAlarmHandlers
-	(*NamedAlarmHandler)(nil),          // 207: hedgerow.v1.NamedAlarmHandler
-	(*AttachResponse)(nil),             // 208: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),     // 209: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),               // 210: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),    // 211: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                     // 212: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),               // 213: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),     // 214: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),    // 215: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                   // 216: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),            // 217: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                  // 218: hedgerow.v1.StepInput
-	(*NamedAlarmTimes)(nil),            // 219: hedgerow.v1.NamedAlarmTimes
-	(*NamedAlarmTime)(nil),             // 220: hedgerow.v1.NamedAlarmTime
-	(*StepChange)(nil),                 // 221: hedgerow.v1.StepChange
-	(*NamedAlarmChanges)(nil),          // 222: hedgerow.v1.NamedAlarmChanges
-	(*NamedAlarmChange)(nil),           // 223: hedgerow.v1.NamedAlarmChange
-	(*Rejection)(nil),                  // 224: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),    // 225: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),             // 226: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),   // 227: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),              // 228: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),             // 229: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),       // 230: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),      // 231: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),                // 232: hedgerow.v1.ErrorDetail
-	(*ErrorFacts)(nil),                 // 233: hedgerow.v1.ErrorFacts
-	(*CountQueuedCallsRequest)(nil),    // 234: hedgerow.v1.CountQueuedCallsRequest
-	(*CountQueuedCallsResponse)(nil),   // 235: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxSetupReport)(nil),           // 236: hedgerow.v1.InboxSetupReport
-	(*InboxProblem)(nil),               // 237: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 238: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 239: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 240: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 241: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 242: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 243: hedgerow.v1.RetryQueuedCallsResponse
-	(*ImportQueuedCallsRequest)(nil),   // 244: hedgerow.v1.ImportQueuedCallsRequest
-	(*ImportQueuedCallsResponse)(nil),  // 245: hedgerow.v1.ImportQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 246: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 247: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 248: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 249: hedgerow.v1.LostRecords
-	nil,                                // 250: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 251: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 252: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 253: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 254: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 255: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
-	nil,                                // 256: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 257: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 258: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 259: google.protobuf.Duration
+	(ActivityAction)(0),                // 1: hedgerow.v1.ActivityAction
+	(DeliveryKind)(0),                  // 2: hedgerow.v1.DeliveryKind
+	(*StatusRequest)(nil),              // 3: hedgerow.v1.StatusRequest
+	(*StatusResponse)(nil),             // 4: hedgerow.v1.StatusResponse
+	(*WorkerReport)(nil),               // 5: hedgerow.v1.WorkerReport
+	(*PrefixWorkers)(nil),              // 6: hedgerow.v1.PrefixWorkers
+	(*VersionWorkers)(nil),             // 7: hedgerow.v1.VersionWorkers
+	(*CutLink)(nil),                    // 8: hedgerow.v1.CutLink
+	(*HandlerGap)(nil),                 // 9: hedgerow.v1.HandlerGap
+	(*AttachReport)(nil),               // 10: hedgerow.v1.AttachReport
+	(*NodeProcesses)(nil),              // 11: hedgerow.v1.NodeProcesses
+	(*HandlerFailure)(nil),             // 12: hedgerow.v1.HandlerFailure
+	(*ProcessStatus)(nil),              // 13: hedgerow.v1.ProcessStatus
+	(*ClusterReport)(nil),              // 14: hedgerow.v1.ClusterReport
+	(*NodeReport)(nil),                 // 15: hedgerow.v1.NodeReport
+	(*NodeCondition)(nil),              // 16: hedgerow.v1.NodeCondition
+	(*NodeRole)(nil),                   // 17: hedgerow.v1.NodeRole
+	(*ProcessLimits)(nil),              // 18: hedgerow.v1.ProcessLimits
+	(*NodeSettings)(nil),               // 19: hedgerow.v1.NodeSettings
+	(*MemberStatus)(nil),               // 20: hedgerow.v1.MemberStatus
+	(*WatchMembersRequest)(nil),        // 21: hedgerow.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),       // 22: hedgerow.v1.WatchMembersResponse
+	(*PutRequest)(nil),                 // 23: hedgerow.v1.PutRequest
+	(*Fence)(nil),                      // 24: hedgerow.v1.Fence
+	(*PutResponse)(nil),                // 25: hedgerow.v1.PutResponse
+	(*TransactRequest)(nil),            // 26: hedgerow.v1.TransactRequest
+	(*KeyCondition)(nil),               // 27: hedgerow.v1.KeyCondition
+	(*KeyPut)(nil),                     // 28: hedgerow.v1.KeyPut
+	(*TransactResponse)(nil),           // 29: hedgerow.v1.TransactResponse
+	(*DeleteRequest)(nil),              // 30: hedgerow.v1.DeleteRequest
+	(*DeleteResponse)(nil),             // 31: hedgerow.v1.DeleteResponse
+	(*PurgeRequest)(nil),               // 32: hedgerow.v1.PurgeRequest
+	(*PurgeResponse)(nil),              // 33: hedgerow.v1.PurgeResponse
+	(*GetRequest)(nil),                 // 34: hedgerow.v1.GetRequest
+	(*GetResponse)(nil),                // 35: hedgerow.v1.GetResponse
+	(*Entry)(nil),                      // 36: hedgerow.v1.Entry
+	(*ListRequest)(nil),                // 37: hedgerow.v1.ListRequest
+	(*ListResponse)(nil),               // 38: hedgerow.v1.ListResponse
+	(*KeysRequest)(nil),                // 39: hedgerow.v1.KeysRequest
+	(*KeysResponse)(nil),               // 40: hedgerow.v1.KeysResponse
+	(*KeyInfo)(nil),                    // 41: hedgerow.v1.KeyInfo
+	(*SendRequest)(nil),                // 42: hedgerow.v1.SendRequest
+	(*SendResponse)(nil),               // 43: hedgerow.v1.SendResponse
+	(*OwnerRequest)(nil),               // 44: hedgerow.v1.OwnerRequest
+	(*OwnerResponse)(nil),              // 45: hedgerow.v1.OwnerResponse
+	(*SendToOwnerRequest)(nil),         // 46: hedgerow.v1.SendToOwnerRequest
+	(*SendToOwnerResponse)(nil),        // 47: hedgerow.v1.SendToOwnerResponse
+	(*SendToOwnerOnceRequest)(nil),     // 48: hedgerow.v1.SendToOwnerOnceRequest
+	(*SendToOwnerOnceResponse)(nil),    // 49: hedgerow.v1.SendToOwnerOnceResponse
+	(*BroadcastRequest)(nil),           // 50: hedgerow.v1.BroadcastRequest
+	(*BroadcastResponse)(nil),          // 51: hedgerow.v1.BroadcastResponse
+	(*StreamToLeaderRequest)(nil),      // 52: hedgerow.v1.StreamToLeaderRequest
+	(*StreamToLeaderOpen)(nil),         // 53: hedgerow.v1.StreamToLeaderOpen
+	(*StreamToLeaderResponse)(nil),     // 54: hedgerow.v1.StreamToLeaderResponse
+	(*StreamBroadcastRequest)(nil),     // 55: hedgerow.v1.StreamBroadcastRequest
+	(*StreamBroadcastOpen)(nil),        // 56: hedgerow.v1.StreamBroadcastOpen
+	(*StreamBroadcastResponse)(nil),    // 57: hedgerow.v1.StreamBroadcastResponse
+	(*StreamFailure)(nil),              // 58: hedgerow.v1.StreamFailure
+	(*ByteBatch)(nil),                  // 59: hedgerow.v1.ByteBatch
+	(*OpenStreamRequest)(nil),          // 60: hedgerow.v1.OpenStreamRequest
+	(*StreamMembers)(nil),              // 61: hedgerow.v1.StreamMembers
+	(*OpenStreamResponse)(nil),         // 62: hedgerow.v1.OpenStreamResponse
+	(*WriteStreamRequest)(nil),         // 63: hedgerow.v1.WriteStreamRequest
+	(*WriteStreamResponse)(nil),        // 64: hedgerow.v1.WriteStreamResponse
+	(*ReadStreamRequest)(nil),          // 65: hedgerow.v1.ReadStreamRequest
+	(*ReadStreamResponse)(nil),         // 66: hedgerow.v1.ReadStreamResponse
+	(*AwaitStreamsRequest)(nil),        // 67: hedgerow.v1.AwaitStreamsRequest
+	(*AwaitStreamsResponse)(nil),       // 68: hedgerow.v1.AwaitStreamsResponse
+	(*StreamPart)(nil),                 // 69: hedgerow.v1.StreamPart
+	(*CloseStreamRequest)(nil),         // 70: hedgerow.v1.CloseStreamRequest
+	(*CloseStreamResponse)(nil),        // 71: hedgerow.v1.CloseStreamResponse
+	(*WatchLogRequest)(nil),            // 72: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),           // 73: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),         // 74: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),        // 75: hedgerow.v1.WatchPrefixResponse
+	(*PublishRequest)(nil),             // 76: hedgerow.v1.PublishRequest
+	(*TopicMessage)(nil),               // 77: hedgerow.v1.TopicMessage
+	(*PublishResponse)(nil),            // 78: hedgerow.v1.PublishResponse
+	(*SubscribeRequest)(nil),           // 79: hedgerow.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),          // 80: hedgerow.v1.SubscribeResponse
+	(*WatchFeedRequest)(nil),           // 81: hedgerow.v1.WatchFeedRequest
+	(*WatchFeedResponse)(nil),          // 82: hedgerow.v1.WatchFeedResponse
+	(*FeedItemsOpened)(nil),            // 83: hedgerow.v1.FeedItemsOpened
+	(*FeedFailure)(nil),                // 84: hedgerow.v1.FeedFailure
+	(*FeedItem)(nil),                   // 85: hedgerow.v1.FeedItem
+	(*ChangeFeedRequest)(nil),          // 86: hedgerow.v1.ChangeFeedRequest
+	(*ChangeFeedResponse)(nil),         // 87: hedgerow.v1.ChangeFeedResponse
+	(*AcquireLockRequest)(nil),         // 88: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),        // 89: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),         // 90: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),        // 91: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),    // 92: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil),   // 93: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),    // 94: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil),   // 95: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),          // 96: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),         // 97: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),              // 98: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),             // 99: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),                // 100: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                   // 101: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),          // 102: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),         // 103: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),        // 104: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),       // 105: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),            // 106: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),           // 107: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),              // 108: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),             // 109: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),                 // 110: hedgerow.v1.ShardOwner
+	(*StatePrefixesRequest)(nil),       // 111: hedgerow.v1.StatePrefixesRequest
+	(*StatePrefixesResponse)(nil),      // 112: hedgerow.v1.StatePrefixesResponse
+	(*StateHistoryTimes)(nil),          // 113: hedgerow.v1.StateHistoryTimes
+	(*AddStatePrefixRequest)(nil),      // 114: hedgerow.v1.AddStatePrefixRequest
+	(*AddStatePrefixResponse)(nil),     // 115: hedgerow.v1.AddStatePrefixResponse
+	(*RemoveStatePrefixRequest)(nil),   // 116: hedgerow.v1.RemoveStatePrefixRequest
+	(*RemoveStatePrefixResponse)(nil),  // 117: hedgerow.v1.RemoveStatePrefixResponse
+	(*AlarmCountsRequest)(nil),         // 118: hedgerow.v1.AlarmCountsRequest
+	(*AlarmCountsResponse)(nil),        // 119: hedgerow.v1.AlarmCountsResponse
+	(*PrefixAlarms)(nil),               // 120: hedgerow.v1.PrefixAlarms
+	(*LateAlarmCause)(nil),             // 121: hedgerow.v1.LateAlarmCause
+	(*AlarmsRequest)(nil),              // 122: hedgerow.v1.AlarmsRequest
+	(*AlarmsResponse)(nil),             // 123: hedgerow.v1.AlarmsResponse
+	(*AlarmStatus)(nil),                // 124: hedgerow.v1.AlarmStatus
+	(*RetryAlarmsRequest)(nil),         // 125: hedgerow.v1.RetryAlarmsRequest
+	(*RetryAlarmsResponse)(nil),        // 126: hedgerow.v1.RetryAlarmsResponse
+	(*SkippedKeys)(nil),                // 127: hedgerow.v1.SkippedKeys
+	(*GetActorRequest)(nil),            // 128: hedgerow.v1.GetActorRequest
+	(*GetActorResponse)(nil),           // 129: hedgerow.v1.GetActorResponse
+	(*ActivityStatus)(nil),             // 130: hedgerow.v1.ActivityStatus
+	(*ChangeActivityRequest)(nil),      // 131: hedgerow.v1.ChangeActivityRequest
+	(*ChangeActivityResponse)(nil),     // 132: hedgerow.v1.ChangeActivityResponse
+	(*AcquireActivitiesRequest)(nil),   // 133: hedgerow.v1.AcquireActivitiesRequest
+	(*ActivityOffer)(nil),              // 134: hedgerow.v1.ActivityOffer
+	(*AcquireActivitiesResponse)(nil),  // 135: hedgerow.v1.AcquireActivitiesResponse
+	(*ActivityAttempt)(nil),            // 136: hedgerow.v1.ActivityAttempt
+	(*FinishActivitiesRequest)(nil),    // 137: hedgerow.v1.FinishActivitiesRequest
+	(*FinishedAttempt)(nil),            // 138: hedgerow.v1.FinishedAttempt
+	(*FinishActivitiesResponse)(nil),   // 139: hedgerow.v1.FinishActivitiesResponse
+	(*RunningStep)(nil),                // 140: hedgerow.v1.RunningStep
+	(*UnreportedNode)(nil),             // 141: hedgerow.v1.UnreportedNode
+	(*ListRunningStepsRequest)(nil),    // 142: hedgerow.v1.ListRunningStepsRequest
+	(*ListRunningStepsResponse)(nil),   // 143: hedgerow.v1.ListRunningStepsResponse
+	(*StepProblem)(nil),                // 144: hedgerow.v1.StepProblem
+	(*FullWorker)(nil),                 // 145: hedgerow.v1.FullWorker
+	(*DeclaredAlarms)(nil),             // 146: hedgerow.v1.DeclaredAlarms
+	(*ChangeAlarmRequest)(nil),         // 147: hedgerow.v1.ChangeAlarmRequest
+	(*ChangeAlarmResponse)(nil),        // 148: hedgerow.v1.ChangeAlarmResponse
+	(*EraseActorRequest)(nil),          // 149: hedgerow.v1.EraseActorRequest
+	(*EraseActorResponse)(nil),         // 150: hedgerow.v1.EraseActorResponse
+	(*SchedulesRequest)(nil),           // 151: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),          // 152: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),             // 153: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                  // 154: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),        // 155: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),       // 156: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),         // 157: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),        // 158: hedgerow.v1.RunScheduleResponse
+	(*RepeatRunRequest)(nil),           // 159: hedgerow.v1.RepeatRunRequest
+	(*RepeatRunResponse)(nil),          // 160: hedgerow.v1.RepeatRunResponse
+	(*SharedSchedulesRequest)(nil),     // 161: hedgerow.v1.SharedSchedulesRequest
+	(*SharedSchedulesResponse)(nil),    // 162: hedgerow.v1.SharedSchedulesResponse
+	(*SharedSchedule)(nil),             // 163: hedgerow.v1.SharedSchedule
+	(*PauseScheduleRequest)(nil),       // 164: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),      // 165: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),      // 166: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),     // 167: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),      // 168: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),     // 169: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),          // 170: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),         // 171: hedgerow.v1.AcquireRunResponse
+	(*AwaitRunsRequest)(nil),           // 172: hedgerow.v1.AwaitRunsRequest
+	(*AwaitRunsResponse)(nil),          // 173: hedgerow.v1.AwaitRunsResponse
+	(*RenewRunRequest)(nil),            // 174: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),           // 175: hedgerow.v1.RenewRunResponse
+	(*RenewRunsRequest)(nil),           // 176: hedgerow.v1.RenewRunsRequest
+	(*RenewRunsResponse)(nil),          // 177: hedgerow.v1.RenewRunsResponse
+	(*RunRenewal)(nil),                 // 178: hedgerow.v1.RunRenewal
+	(*FinishRunRequest)(nil),           // 179: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),          // 180: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),          // 181: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),                // 182: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),         // 183: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),                // 184: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                  // 185: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),           // 186: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),          // 187: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),          // 188: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),         // 189: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),          // 190: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),         // 191: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),           // 192: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),          // 193: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),           // 194: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),          // 195: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),         // 196: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),        // 197: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),          // 198: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),         // 199: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),           // 200: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),          // 201: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),          // 202: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),         // 203: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),         // 204: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),        // 205: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),         // 206: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),        // 207: hedgerow.v1.BatchClaimsResponse
+	(*RenewClaimsRequest)(nil),         // 208: hedgerow.v1.RenewClaimsRequest
+	(*RenewClaimsResponse)(nil),        // 209: hedgerow.v1.RenewClaimsResponse
+	(*BatchedCall)(nil),                // 210: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),              // 211: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),               // 212: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),              // 213: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),              // 214: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),               // 215: hedgerow.v1.StateHandler
+	(*ActivityHandler)(nil),            // 216: hedgerow.v1.ActivityHandler
+	(*MethodNames)(nil),                // 217: hedgerow.v1.MethodNames
+	(*NamedAlarmHandlers)(nil),         // 218: hedgerow.v1.NamedAlarmHandlers
+	(*NamedAlarmHandler)(nil),          // 219: hedgerow.v1.NamedAlarmHandler
+	(*AttachResponse)(nil),             // 220: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),     // 221: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),               // 222: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),    // 223: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                     // 224: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),               // 225: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),     // 226: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),    // 227: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                   // 228: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),            // 229: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                  // 230: hedgerow.v1.StepInput
+	(*ActivityEnd)(nil),                // 231: hedgerow.v1.ActivityEnd
+	(*ActivityFailure)(nil),            // 232: hedgerow.v1.ActivityFailure
+	(*NamedAlarmTimes)(nil),            // 233: hedgerow.v1.NamedAlarmTimes
+	(*NamedAlarmTime)(nil),             // 234: hedgerow.v1.NamedAlarmTime
+	(*StepChange)(nil),                 // 235: hedgerow.v1.StepChange
+	(*ActivityStart)(nil),              // 236: hedgerow.v1.ActivityStart
+	(*NamedAlarmChanges)(nil),          // 237: hedgerow.v1.NamedAlarmChanges
+	(*NamedAlarmChange)(nil),           // 238: hedgerow.v1.NamedAlarmChange
+	(*Rejection)(nil),                  // 239: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),    // 240: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),             // 241: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),   // 242: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),              // 243: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),             // 244: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),       // 245: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),      // 246: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),                // 247: hedgerow.v1.ErrorDetail
+	(*ErrorFacts)(nil),                 // 248: hedgerow.v1.ErrorFacts
+	(*CountQueuedCallsRequest)(nil),    // 249: hedgerow.v1.CountQueuedCallsRequest
+	(*CountQueuedCallsResponse)(nil),   // 250: hedgerow.v1.CountQueuedCallsResponse
+	(*InboxSetupReport)(nil),           // 251: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 252: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 253: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 254: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 255: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 256: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 257: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 258: hedgerow.v1.RetryQueuedCallsResponse
+	(*ImportQueuedCallsRequest)(nil),   // 259: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 260: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 261: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 262: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 263: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 264: hedgerow.v1.LostRecords
+	nil,                                // 265: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 266: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 267: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 268: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 269: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 270: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	nil,                                // 271: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 272: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 273: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 274: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
-	19,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
-	18,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
-	13,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	258, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
-	9,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
-	8,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
-	4,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
-	5,   // 7: hedgerow.v1.WorkerReport.prefixes:type_name -> hedgerow.v1.PrefixWorkers
-	7,   // 8: hedgerow.v1.WorkerReport.cut_links:type_name -> hedgerow.v1.CutLink
-	6,   // 9: hedgerow.v1.PrefixWorkers.versions:type_name -> hedgerow.v1.VersionWorkers
-	10,  // 10: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
-	12,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
-	11,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
-	4,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	259, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
-	14,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
-	15,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	250, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
-	17,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
-	16,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	259, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
-	19,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
-	23,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	258, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	258, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
-	26,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
-	27,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
-	23,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	258, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	259, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	258, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
-	23,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	258, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	258, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
-	23,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	258, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	258, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
-	35,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	258, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	259, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
-	35,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
-	40,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	258, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	258, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	259, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
-	52,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	251, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	55,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	252, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	57,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	253, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
-	60,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	259, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
-	58,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
-	68,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
-	57,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	58,  // 56: hedgerow.v1.StreamPart.messages:type_name -> hedgerow.v1.ByteBatch
-	57,  // 57: hedgerow.v1.StreamPart.failure:type_name -> hedgerow.v1.StreamFailure
-	35,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
-	35,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
-	57,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	259, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	76,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
-	84,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	82,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
-	72,  // 65: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
-	74,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
-	79,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
-	83,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	232, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
-	71,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
-	73,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
-	78,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
-	84,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	259, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	259, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	259, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	259, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	259, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	259, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	259, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	99,  // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	99,  // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	100, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	100, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	259, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	259, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	258, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	100, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	259, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	100, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	259, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	109, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	112, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	254, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	119, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
-	120, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
+	20,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
+	19,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
+	14,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
+	273, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	10,  // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
+	9,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
+	5,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
+	6,   // 7: hedgerow.v1.WorkerReport.prefixes:type_name -> hedgerow.v1.PrefixWorkers
+	8,   // 8: hedgerow.v1.WorkerReport.cut_links:type_name -> hedgerow.v1.CutLink
+	7,   // 9: hedgerow.v1.PrefixWorkers.versions:type_name -> hedgerow.v1.VersionWorkers
+	11,  // 10: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
+	13,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
+	12,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
+	5,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
+	274, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	15,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
+	16,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
+	265, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	18,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
+	17,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
+	274, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	20,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
+	24,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
+	273, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	273, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	27,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
+	28,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
+	24,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
+	273, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	274, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	273, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	24,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
+	273, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	273, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	24,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
+	273, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	273, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	36,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
+	273, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	274, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	36,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
+	41,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
+	273, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	273, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	274, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	53,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
+	266, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	56,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
+	267, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	58,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	268, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	61,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
+	274, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	59,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
+	69,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
+	58,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	59,  // 56: hedgerow.v1.StreamPart.messages:type_name -> hedgerow.v1.ByteBatch
+	58,  // 57: hedgerow.v1.StreamPart.failure:type_name -> hedgerow.v1.StreamFailure
+	36,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
+	36,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
+	58,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
+	274, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	77,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
+	85,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	83,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
+	73,  // 65: hedgerow.v1.WatchFeedResponse.log:type_name -> hedgerow.v1.WatchLogResponse
+	75,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
+	80,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
+	84,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
+	247, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	72,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
+	74,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
+	79,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
+	85,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
+	274, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	274, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	274, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	274, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	274, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	274, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	274, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	100, // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	100, // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	101, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	101, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	274, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	274, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	273, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	101, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	274, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	101, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	274, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	110, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	113, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
+	269, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	120, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
+	121, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
-	123, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	124, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	258, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	129, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
-	126, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
-	35,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
-	123, // 104: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	135, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
-	129, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
-	130, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
-	133, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
-	259, // 109: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
-	259, // 110: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
-	259, // 111: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
-	259, // 112: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
-	129, // 113: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
-	134, // 114: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
-	130, // 115: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
-	133, // 116: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
-	129, // 117: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
-	259, // 118: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
-	258, // 119: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
-	123, // 120: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
-	123, // 121: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	258, // 122: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
-	142, // 123: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	258, // 124: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	258, // 125: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	143, // 126: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	258, // 127: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	258, // 128: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	258, // 129: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	258, // 130: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	143, // 131: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	143, // 132: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	258, // 133: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
-	143, // 134: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	152, // 135: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
-	142, // 136: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	142, // 137: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	259, // 138: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	259, // 139: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	143, // 140: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	259, // 141: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	159, // 142: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	259, // 143: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	163, // 144: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
-	167, // 145: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	259, // 146: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
-	143, // 147: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	171, // 148: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	259, // 149: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	173, // 150: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	174, // 151: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	174, // 152: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	174, // 153: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	174, // 154: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	171, // 155: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	173, // 156: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	171, // 157: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	173, // 158: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
-	173, // 159: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
-	58,  // 160: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
-	58,  // 161: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
-	199, // 162: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	200, // 163: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	199, // 164: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	200, // 165: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	199, // 166: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	200, // 167: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	87,  // 168: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
-	91,  // 169: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	259, // 170: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
-	201, // 171: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	232, // 172: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	203, // 173: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	204, // 174: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	206, // 175: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
-	205, // 176: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
-	207, // 177: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	259, // 178: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	212, // 179: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	213, // 180: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	210, // 181: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	255, // 182: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
-	212, // 183: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	259, // 184: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	259, // 185: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	259, // 186: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	256, // 187: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	216, // 188: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	19,  // 189: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	1,   // 190: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	218, // 191: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	217, // 192: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	257, // 193: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	258, // 194: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	219, // 195: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	220, // 196: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	222, // 197: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	223, // 198: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	226, // 199: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	224, // 200: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	221, // 201: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	19,  // 202: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	249, // 203: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	224, // 204: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	233, // 205: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	238, // 206: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	238, // 207: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	236, // 208: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	237, // 209: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	241, // 210: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	258, // 211: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	241, // 212: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	247, // 213: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	2,   // 214: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	22,  // 215: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	25,  // 216: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	29,  // 217: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	31,  // 218: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	33,  // 219: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	38,  // 220: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	36,  // 221: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	41,  // 222: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	43,  // 223: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	45,  // 224: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	47,  // 225: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	49,  // 226: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	51,  // 227: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	54,  // 228: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	59,  // 229: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	62,  // 230: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	64,  // 231: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	66,  // 232: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	69,  // 233: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	20,  // 234: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	71,  // 235: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	73,  // 236: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	75,  // 237: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	78,  // 238: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	80,  // 239: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	85,  // 240: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	87,  // 241: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	89,  // 242: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	91,  // 243: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	93,  // 244: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	95,  // 245: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	97,  // 246: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	101, // 247: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	103, // 248: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	105, // 249: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	107, // 250: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	110, // 251: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	113, // 252: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	115, // 253: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	117, // 254: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	121, // 255: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	124, // 256: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	140, // 257: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	144, // 258: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	146, // 259: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	153, // 260: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	155, // 261: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	157, // 262: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	159, // 263: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	163, // 264: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	168, // 265: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	170, // 266: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	175, // 267: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	177, // 268: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	179, // 269: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	181, // 270: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	183, // 271: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	185, // 272: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	187, // 273: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	189, // 274: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	191, // 275: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	193, // 276: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	195, // 277: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	202, // 278: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	209, // 279: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	214, // 280: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	225, // 281: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	228, // 282: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	230, // 283: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	161, // 284: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	165, // 285: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	148, // 286: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	150, // 287: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	127, // 288: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	131, // 289: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
-	136, // 290: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	138, // 291: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	234, // 292: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	239, // 293: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	242, // 294: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	246, // 295: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	244, // 296: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	3,   // 297: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	24,  // 298: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	28,  // 299: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	30,  // 300: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	32,  // 301: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	34,  // 302: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	39,  // 303: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	37,  // 304: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	42,  // 305: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	44,  // 306: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	46,  // 307: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	48,  // 308: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	50,  // 309: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	53,  // 310: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	56,  // 311: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	61,  // 312: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	63,  // 313: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	65,  // 314: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	67,  // 315: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	70,  // 316: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	21,  // 317: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	72,  // 318: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	74,  // 319: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	77,  // 320: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	79,  // 321: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	81,  // 322: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	86,  // 323: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	88,  // 324: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	90,  // 325: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	92,  // 326: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	94,  // 327: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	96,  // 328: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	98,  // 329: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	102, // 330: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	104, // 331: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	106, // 332: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	108, // 333: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	111, // 334: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	114, // 335: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	116, // 336: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	118, // 337: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	122, // 338: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	125, // 339: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	141, // 340: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	145, // 341: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	147, // 342: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	154, // 343: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	156, // 344: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	158, // 345: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	160, // 346: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	164, // 347: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	169, // 348: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	172, // 349: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	176, // 350: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	178, // 351: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	180, // 352: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	182, // 353: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	184, // 354: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	186, // 355: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	188, // 356: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	190, // 357: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	192, // 358: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	194, // 359: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	196, // 360: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	208, // 361: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	211, // 362: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	215, // 363: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	227, // 364: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	229, // 365: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	231, // 366: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	162, // 367: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	166, // 368: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	149, // 369: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	151, // 370: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	128, // 371: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	132, // 372: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
-	137, // 373: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	139, // 374: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	235, // 375: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	240, // 376: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	243, // 377: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	248, // 378: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	245, // 379: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	297, // [297:380] is the sub-list for method output_type
-	214, // [214:297] is the sub-list for method input_type
-	214, // [214:214] is the sub-list for extension type_name
-	214, // [214:214] is the sub-list for extension extendee
-	0,   // [0:214] is the sub-list for field type_name
+	273, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	140, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
+	127, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
+	36,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
+	124, // 104: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
+	146, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
+	140, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
+	141, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	144, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
+	130, // 109: hedgerow.v1.GetActorResponse.activities:type_name -> hedgerow.v1.ActivityStatus
+	273, // 110: hedgerow.v1.ActivityStatus.start_time:type_name -> google.protobuf.Timestamp
+	273, // 111: hedgerow.v1.ActivityStatus.time:type_name -> google.protobuf.Timestamp
+	1,   // 112: hedgerow.v1.ChangeActivityRequest.action:type_name -> hedgerow.v1.ActivityAction
+	130, // 113: hedgerow.v1.ChangeActivityResponse.activity:type_name -> hedgerow.v1.ActivityStatus
+	134, // 114: hedgerow.v1.AcquireActivitiesRequest.offers:type_name -> hedgerow.v1.ActivityOffer
+	274, // 115: hedgerow.v1.AcquireActivitiesRequest.wait:type_name -> google.protobuf.Duration
+	219, // 116: hedgerow.v1.ActivityOffer.handler:type_name -> hedgerow.v1.NamedAlarmHandler
+	136, // 117: hedgerow.v1.AcquireActivitiesResponse.attempts:type_name -> hedgerow.v1.ActivityAttempt
+	274, // 118: hedgerow.v1.AcquireActivitiesResponse.lease:type_name -> google.protobuf.Duration
+	274, // 119: hedgerow.v1.AcquireActivitiesResponse.held_for:type_name -> google.protobuf.Duration
+	24,  // 120: hedgerow.v1.ActivityAttempt.fence:type_name -> hedgerow.v1.Fence
+	138, // 121: hedgerow.v1.FinishActivitiesRequest.attempts:type_name -> hedgerow.v1.FinishedAttempt
+	239, // 122: hedgerow.v1.FinishedAttempt.rejection:type_name -> hedgerow.v1.Rejection
+	274, // 123: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
+	274, // 124: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
+	274, // 125: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
+	274, // 126: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
+	140, // 127: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
+	145, // 128: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
+	141, // 129: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	144, // 130: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
+	140, // 131: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
+	274, // 132: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
+	273, // 133: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	124, // 134: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
+	124, // 135: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
+	273, // 136: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	153, // 137: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	273, // 138: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	273, // 139: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	154, // 140: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	273, // 141: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	273, // 142: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	273, // 143: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	273, // 144: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	154, // 145: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	154, // 146: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	273, // 147: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	154, // 148: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	163, // 149: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
+	153, // 150: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	153, // 151: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	274, // 152: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	274, // 153: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	154, // 154: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	274, // 155: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	170, // 156: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
+	274, // 157: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	174, // 158: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
+	178, // 159: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
+	274, // 160: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	154, // 161: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	182, // 162: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	274, // 163: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	184, // 164: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	185, // 165: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	185, // 166: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	185, // 167: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	185, // 168: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	182, // 169: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	184, // 170: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	182, // 171: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	184, // 172: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	184, // 173: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	59,  // 174: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
+	59,  // 175: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
+	210, // 176: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	211, // 177: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	210, // 178: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	211, // 179: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	210, // 180: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	211, // 181: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	88,  // 182: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
+	92,  // 183: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
+	274, // 184: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	212, // 185: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	247, // 186: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	214, // 187: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	215, // 188: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	218, // 189: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
+	217, // 190: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
+	216, // 191: hedgerow.v1.StateHandler.activities:type_name -> hedgerow.v1.ActivityHandler
+	219, // 192: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
+	274, // 193: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	224, // 194: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	225, // 195: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	222, // 196: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	270, // 197: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	224, // 198: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	274, // 199: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	274, // 200: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	274, // 201: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	271, // 202: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	228, // 203: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	20,  // 204: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	2,   // 205: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	230, // 206: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	229, // 207: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	272, // 208: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	273, // 209: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	233, // 210: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	231, // 211: hedgerow.v1.StepInput.activity_end:type_name -> hedgerow.v1.ActivityEnd
+	232, // 212: hedgerow.v1.ActivityEnd.failure:type_name -> hedgerow.v1.ActivityFailure
+	234, // 213: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	237, // 214: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	236, // 215: hedgerow.v1.StepChange.started_activities:type_name -> hedgerow.v1.ActivityStart
+	238, // 216: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	241, // 217: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	239, // 218: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	235, // 219: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	235, // 220: hedgerow.v1.DeliveryResult.change_with_activities:type_name -> hedgerow.v1.StepChange
+	20,  // 221: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	264, // 222: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	239, // 223: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	248, // 224: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	253, // 225: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	253, // 226: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	251, // 227: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	252, // 228: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	256, // 229: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	273, // 230: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	256, // 231: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	262, // 232: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	3,   // 233: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	23,  // 234: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	26,  // 235: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	30,  // 236: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	32,  // 237: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	34,  // 238: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	39,  // 239: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	37,  // 240: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	42,  // 241: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	44,  // 242: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	46,  // 243: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	48,  // 244: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	50,  // 245: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	52,  // 246: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	55,  // 247: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	60,  // 248: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	63,  // 249: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	65,  // 250: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	67,  // 251: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	70,  // 252: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	21,  // 253: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	72,  // 254: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	74,  // 255: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	76,  // 256: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	79,  // 257: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	81,  // 258: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	86,  // 259: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	88,  // 260: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	90,  // 261: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	92,  // 262: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	94,  // 263: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	96,  // 264: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	98,  // 265: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	102, // 266: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	104, // 267: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	106, // 268: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	108, // 269: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	111, // 270: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	114, // 271: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	116, // 272: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	118, // 273: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	122, // 274: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	125, // 275: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	151, // 276: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	155, // 277: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	157, // 278: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	164, // 279: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	166, // 280: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	168, // 281: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	170, // 282: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	174, // 283: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	179, // 284: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	181, // 285: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	186, // 286: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	188, // 287: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	190, // 288: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	192, // 289: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	194, // 290: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	196, // 291: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	198, // 292: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	200, // 293: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	202, // 294: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	204, // 295: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	206, // 296: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	213, // 297: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	221, // 298: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	226, // 299: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	240, // 300: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	243, // 301: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	245, // 302: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	172, // 303: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	176, // 304: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	159, // 305: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	161, // 306: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	128, // 307: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	142, // 308: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
+	147, // 309: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	149, // 310: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	133, // 311: hedgerow.v1.ActorService.AcquireActivities:input_type -> hedgerow.v1.AcquireActivitiesRequest
+	137, // 312: hedgerow.v1.ActorService.FinishActivities:input_type -> hedgerow.v1.FinishActivitiesRequest
+	131, // 313: hedgerow.v1.ActorService.ChangeActivity:input_type -> hedgerow.v1.ChangeActivityRequest
+	249, // 314: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	254, // 315: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	257, // 316: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	261, // 317: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	259, // 318: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	4,   // 319: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	25,  // 320: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	29,  // 321: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	31,  // 322: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	33,  // 323: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	35,  // 324: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	40,  // 325: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	38,  // 326: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	43,  // 327: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	45,  // 328: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	47,  // 329: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	49,  // 330: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	51,  // 331: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	54,  // 332: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	57,  // 333: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	62,  // 334: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	64,  // 335: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	66,  // 336: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	68,  // 337: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	71,  // 338: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	22,  // 339: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	73,  // 340: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	75,  // 341: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	78,  // 342: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	80,  // 343: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	82,  // 344: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	87,  // 345: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	89,  // 346: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	91,  // 347: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	93,  // 348: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	95,  // 349: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	97,  // 350: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	99,  // 351: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	103, // 352: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	105, // 353: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	107, // 354: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	109, // 355: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	112, // 356: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	115, // 357: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	117, // 358: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	119, // 359: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	123, // 360: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	126, // 361: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	152, // 362: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	156, // 363: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	158, // 364: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	165, // 365: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	167, // 366: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	169, // 367: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	171, // 368: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	175, // 369: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	180, // 370: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	183, // 371: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	187, // 372: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	189, // 373: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	191, // 374: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	193, // 375: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	195, // 376: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	197, // 377: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	199, // 378: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	201, // 379: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	203, // 380: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	205, // 381: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	207, // 382: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	220, // 383: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	223, // 384: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	227, // 385: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	242, // 386: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	244, // 387: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	246, // 388: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	173, // 389: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	177, // 390: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	160, // 391: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	162, // 392: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	129, // 393: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	143, // 394: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
+	148, // 395: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	150, // 396: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	135, // 397: hedgerow.v1.ActorService.AcquireActivities:output_type -> hedgerow.v1.AcquireActivitiesResponse
+	139, // 398: hedgerow.v1.ActorService.FinishActivities:output_type -> hedgerow.v1.FinishActivitiesResponse
+	132, // 399: hedgerow.v1.ActorService.ChangeActivity:output_type -> hedgerow.v1.ChangeActivityResponse
+	250, // 400: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	255, // 401: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	258, // 402: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	263, // 403: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	260, // 404: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	319, // [319:405] is the sub-list for method output_type
+	233, // [233:319] is the sub-list for method input_type
+	233, // [233:233] is the sub-list for extension type_name
+	233, // [233:233] is the sub-list for extension extendee
+	0,   // [0:233] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -19043,56 +20461,68 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[126].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[134].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{
+		(*FinishedAttempt_Result)(nil),
+		(*FinishedAttempt_Failure)(nil),
+		(*FinishedAttempt_Rejection)(nil),
+		(*FinishedAttempt_Interrupted)(nil),
+		(*FinishedAttempt_Refused)(nil),
+		(*FinishedAttempt_Crashed)(nil),
+	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[144].OneofWrappers = []any{
 		(*ChangeAlarmRequest_Retry)(nil),
 		(*ChangeAlarmRequest_Set)(nil),
 		(*ChangeAlarmRequest_Cancel)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[136].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[137].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[140].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[141].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[144].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[146].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[157].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[161].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[166].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[169].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[147].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[150].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[154].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[167].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[172].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[185].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[198].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[176].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[181].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[182].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[195].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[208].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[200].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[205].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[206].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[209].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[211].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[214].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[210].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[212].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[216].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[219].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[221].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[224].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[217].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[220].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[222].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[225].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[227].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[228].OneofWrappers = []any{
+		(*ActivityEnd_Result)(nil),
+		(*ActivityEnd_Failure)(nil),
+	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[235].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[238].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[230].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[233].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[240].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[246].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[247].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[254].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[258].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   256,
+			NumEnums:      3,
+			NumMessages:   270,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

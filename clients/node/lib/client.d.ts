@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" />
 import { Interceptor, Client } from '@connectrpc/connect';
 export { CallOptions } from '@connectrpc/connect';
-import { GenMessage, GenService, GenEnum, GenFile } from '@bufbuild/protobuf/codegenv2';
+import { GenMessage, GenEnum, GenService, GenFile } from '@bufbuild/protobuf/codegenv2';
 import { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { Message } from '@bufbuild/protobuf';
 
@@ -6217,12 +6217,409 @@ type GetActorResponse = Message<"hedgerow.v1.GetActorResponse"> & {
      * @generated from field: repeated hedgerow.v1.StepProblem problems = 7;
      */
     problems: StepProblem[];
+    /**
+     * The unfinished activities, oldest first. Since 0.12.0.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityStatus activities = 8;
+     */
+    activities: ActivityStatus[];
 };
 /**
  * Describes the message hedgerow.v1.GetActorResponse.
  * Use `create(GetActorResponseSchema)` to create a new message.
  */
 declare const GetActorResponseSchema: GenMessage<GetActorResponse>;
+/**
+ * An activity that its actor has started, and that has not ended.
+ *
+ * @generated from message hedgerow.v1.ActivityStatus
+ */
+type ActivityStatus = Message<"hedgerow.v1.ActivityStatus"> & {
+    /**
+     * The actor's key.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * @generated from field: string id = 2;
+     */
+    id: string;
+    /**
+     * @generated from field: string name = 3;
+     */
+    name: string;
+    /**
+     * `waiting`: for its first attempt. `running`. `retrying`: it waits for a further attempt. `ending`: its result or
+     * failure is stored, and waits for `done` or `failed`. `failed`: it waits for an operator. Later releases may add phases.
+     *
+     * @generated from field: string phase = 4;
+     */
+    phase: string;
+    /**
+     * Time of the step that has started it.
+     *
+     * @generated from field: google.protobuf.Timestamp start_time = 5;
+     */
+    startTime?: Timestamp | undefined;
+    /**
+     * While it runs, the start of the attempt. Otherwise the time of the next attempt or step. Absent if there is none.
+     *
+     * @generated from field: google.protobuf.Timestamp time = 6;
+     */
+    time?: Timestamp | undefined;
+    /**
+     * Number of attempts that have begun.
+     *
+     * @generated from field: uint32 attempts = 7;
+     */
+    attempts: number;
+    /**
+     * The error of the last failed attempt, or of its `done` or `failed`. Empty: none.
+     *
+     * @generated from field: string error = 8;
+     */
+    error: string;
+    /**
+     * Whether its cancellation was requested.
+     *
+     * @generated from field: bool is_canceled = 9;
+     */
+    isCanceled: boolean;
+    /**
+     * Name of the process that runs the attempt. Empty if none runs, and for a scope that may not write the key.
+     *
+     * @generated from field: string worker = 10;
+     */
+    worker: string;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityStatus.
+ * Use `create(ActivityStatusSchema)` to create a new message.
+ */
+declare const ActivityStatusSchema: GenMessage<ActivityStatus>;
+/**
+ * @generated from message hedgerow.v1.ChangeActivityRequest
+ */
+type ChangeActivityRequest = Message<"hedgerow.v1.ChangeActivityRequest"> & {
+    /**
+     * The actor's whole key.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * @generated from field: string id = 2;
+     */
+    id: string;
+    /**
+     * @generated from field: hedgerow.v1.ActivityAction action = 3;
+     */
+    action: ActivityAction;
+};
+/**
+ * Describes the message hedgerow.v1.ChangeActivityRequest.
+ * Use `create(ChangeActivityRequestSchema)` to create a new message.
+ */
+declare const ChangeActivityRequestSchema: GenMessage<ChangeActivityRequest>;
+/**
+ * @generated from message hedgerow.v1.ChangeActivityResponse
+ */
+type ChangeActivityResponse = Message<"hedgerow.v1.ChangeActivityResponse"> & {
+    /**
+     * False: the action does not apply, as a retry of a running activity.
+     *
+     * @generated from field: bool changed = 1;
+     */
+    changed: boolean;
+    /**
+     * The activity after the change. Absent after a discard.
+     *
+     * @generated from field: hedgerow.v1.ActivityStatus activity = 2;
+     */
+    activity?: ActivityStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.ChangeActivityResponse.
+ * Use `create(ChangeActivityResponseSchema)` to create a new message.
+ */
+declare const ChangeActivityResponseSchema: GenMessage<ChangeActivityResponse>;
+/**
+ * @generated from message hedgerow.v1.AcquireActivitiesRequest
+ */
+type AcquireActivitiesRequest = Message<"hedgerow.v1.AcquireActivitiesRequest"> & {
+    /**
+     * A random id that the process keeps for its life, of at most 64 bytes.
+     *
+     * @generated from field: string worker = 1;
+     */
+    worker: string;
+    /**
+     * Name of the process for operators, such as its host and process id. Maximum 256 bytes.
+     *
+     * @generated from field: string process = 2;
+     */
+    process: string;
+    /**
+     * Greater for each call of this `worker`, from 1.
+     *
+     * @generated from field: uint32 sequence = 3;
+     */
+    sequence: number;
+    /**
+     * The `sequence` of the newest calls that have failed within the last minute, at most 64. Their attempts are taken back.
+     *
+     * @generated from field: repeated uint32 failed_sequences = 4;
+     */
+    failedSequences: number[];
+    /**
+     * All activities that the process declares, also those without capacity. At most 4,096.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityOffer offers = 5;
+     */
+    offers: ActivityOffer[];
+    /**
+     * `canceled` of the previous response. The call waits until there is another.
+     *
+     * @generated from field: repeated string known_canceled = 6;
+     */
+    knownCanceled: string[];
+    /**
+     * At most 5 s. The call's deadline must be later.
+     *
+     * @generated from field: google.protobuf.Duration wait = 7;
+     */
+    wait?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.AcquireActivitiesRequest.
+ * Use `create(AcquireActivitiesRequestSchema)` to create a new message.
+ */
+declare const AcquireActivitiesRequestSchema: GenMessage<AcquireActivitiesRequest>;
+/**
+ * @generated from message hedgerow.v1.ActivityOffer
+ */
+type ActivityOffer = Message<"hedgerow.v1.ActivityOffer"> & {
+    /**
+     * The state prefix.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * The activity's name and retries, as for a named alarm. But the timeout is 600,000 ms if absent, and at most a day.
+     *
+     * @generated from field: hedgerow.v1.NamedAlarmHandler handler = 2;
+     */
+    handler?: NamedAlarmHandler | undefined;
+    /**
+     * Number of further attempts that the process can begin at once. 0 while it closes.
+     *
+     * @generated from field: uint32 capacity = 3;
+     */
+    capacity: number;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityOffer.
+ * Use `create(ActivityOfferSchema)` to create a new message.
+ */
+declare const ActivityOfferSchema: GenMessage<ActivityOffer>;
+/**
+ * @generated from message hedgerow.v1.AcquireActivitiesResponse
+ */
+type AcquireActivitiesResponse = Message<"hedgerow.v1.AcquireActivitiesResponse"> & {
+    /**
+     * Report the end of each with FinishActivities.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityAttempt attempts = 1;
+     */
+    attempts: ActivityAttempt[];
+    /**
+     * Lock tokens and ids of this worker's attempts that are canceled, as `TOKEN ID`. Signal those that still run.
+     *
+     * @generated from field: repeated string canceled = 2;
+     */
+    canceled: string[];
+    /**
+     * The lease of the attempts' locks, for their renewals by RenewClaims or AcquireLock.
+     *
+     * @generated from field: google.protobuf.Duration lease = 3;
+     */
+    lease?: Duration | undefined;
+    /**
+     * You hold the locks for this long from when you sent the request. It includes the call's wait, so it may exceed `lease`.
+     *
+     * @generated from field: google.protobuf.Duration held_for = 4;
+     */
+    heldFor?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.AcquireActivitiesResponse.
+ * Use `create(AcquireActivitiesResponseSchema)` to create a new message.
+ */
+declare const AcquireActivitiesResponseSchema: GenMessage<AcquireActivitiesResponse>;
+/**
+ * @generated from message hedgerow.v1.ActivityAttempt
+ */
+type ActivityAttempt = Message<"hedgerow.v1.ActivityAttempt"> & {
+    /**
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * The actor's key.
+     *
+     * @generated from field: string key = 2;
+     */
+    key: string;
+    /**
+     * The same in all attempts of the activity.
+     *
+     * @generated from field: string id = 3;
+     */
+    id: string;
+    /**
+     * @generated from field: string name = 4;
+     */
+    name: string;
+    /**
+     * JSON.
+     *
+     * @generated from field: string input = 5;
+     */
+    input: string;
+    /**
+     * From 1. An attempt that does not count has the same number as the next.
+     *
+     * @generated from field: uint32 attempt = 6;
+     */
+    attempt: number;
+    /**
+     * The lock that holds the attempt, and its fencing token.
+     *
+     * @generated from field: hedgerow.v1.Fence fence = 7;
+     */
+    fence?: Fence | undefined;
+    /**
+     * W3C trace context of the step that has started the activity. Empty if that was not traced.
+     *
+     * @generated from field: string traceparent = 8;
+     */
+    traceparent: string;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityAttempt.
+ * Use `create(ActivityAttemptSchema)` to create a new message.
+ */
+declare const ActivityAttemptSchema: GenMessage<ActivityAttempt>;
+/**
+ * @generated from message hedgerow.v1.FinishActivitiesRequest
+ */
+type FinishActivitiesRequest = Message<"hedgerow.v1.FinishActivitiesRequest"> & {
+    /**
+     * At most 256.
+     *
+     * @generated from field: repeated hedgerow.v1.FinishedAttempt attempts = 1;
+     */
+    attempts: FinishedAttempt[];
+};
+/**
+ * Describes the message hedgerow.v1.FinishActivitiesRequest.
+ * Use `create(FinishActivitiesRequestSchema)` to create a new message.
+ */
+declare const FinishActivitiesRequestSchema: GenMessage<FinishActivitiesRequest>;
+/**
+ * @generated from message hedgerow.v1.FinishedAttempt
+ */
+type FinishedAttempt = Message<"hedgerow.v1.FinishedAttempt"> & {
+    /**
+     * These four are those of the ActivityAttempt.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * @generated from field: string key = 2;
+     */
+    key: string;
+    /**
+     * @generated from field: string id = 3;
+     */
+    id: string;
+    /**
+     * @generated from field: string token = 4;
+     */
+    token: string;
+    /**
+     * @generated from oneof hedgerow.v1.FinishedAttempt.outcome
+     */
+    outcome: {
+        /**
+         * JSON of at most 64 KiB. A larger or invalid one counts as a failure.
+         *
+         * @generated from field: string result = 5;
+         */
+        value: string;
+        case: "result";
+    } | {
+        /**
+         * The message of the handler's error, or of its timeout.
+         *
+         * @generated from field: string failure = 6;
+         */
+        value: string;
+        case: "failure";
+    } | {
+        /**
+         * The handler has thrown `Rejected`, so no further attempt follows.
+         *
+         * @generated from field: hedgerow.v1.Rejection rejection = 7;
+         */
+        value: Rejection;
+        case: "rejection";
+    } | {
+        /**
+         * The process has ended the handler, since it closes or has lost the lock. The attempt does not count.
+         *
+         * @generated from field: bool interrupted = 8;
+         */
+        value: boolean;
+        case: "interrupted";
+    } | {
+        /**
+         * The handler was not called. The attempt does not count.
+         *
+         * @generated from field: bool refused = 9;
+         */
+        value: boolean;
+        case: "refused";
+    } | {
+        /**
+         * The handler has asked its process to exit, or the process has lost the lock since it was blocked. It counts as a crash.
+         *
+         * @generated from field: bool crashed = 10;
+         */
+        value: boolean;
+        case: "crashed";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.FinishedAttempt.
+ * Use `create(FinishedAttemptSchema)` to create a new message.
+ */
+declare const FinishedAttemptSchema: GenMessage<FinishedAttempt>;
+/**
+ * @generated from message hedgerow.v1.FinishActivitiesResponse
+ */
+type FinishActivitiesResponse = Message<"hedgerow.v1.FinishActivitiesResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.FinishActivitiesResponse.
+ * Use `create(FinishActivitiesResponseSchema)` to create a new message.
+ */
+declare const FinishActivitiesResponseSchema: GenMessage<FinishActivitiesResponse>;
 /**
  * A step of an actor that has begun, and has not ended.
  *
@@ -8308,12 +8705,48 @@ type StateHandler = Message<"hedgerow.v1.StateHandler"> & {
      * @generated from field: hedgerow.v1.MethodNames methods = 8;
      */
     methods?: MethodNames | undefined;
+    /**
+     * The activities of a typed actor: at most 64, with different names. Since 0.12.0.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityHandler activities = 9;
+     */
+    activities: ActivityHandler[];
 };
 /**
  * Describes the message hedgerow.v1.StateHandler.
  * Use `create(StateHandlerSchema)` to create a new message.
  */
 declare const StateHandlerSchema: GenMessage<StateHandler>;
+/**
+ * The steps that end an activity. AcquireActivities has its attempts.
+ *
+ * @generated from message hedgerow.v1.ActivityHandler
+ */
+type ActivityHandler = Message<"hedgerow.v1.ActivityHandler"> & {
+    /**
+     * Up to 64 ASCII letters, digits, `_` and `-`. It begins with a letter.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * Without `done`, a result ends the activity without a step.
+     *
+     * @generated from field: bool has_done = 2;
+     */
+    hasDone: boolean;
+    /**
+     * Without `failed`, a canceled activity ends without a step, and a failed one waits for an operator.
+     *
+     * @generated from field: bool has_failed = 3;
+     */
+    hasFailed: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityHandler.
+ * Use `create(ActivityHandlerSchema)` to create a new message.
+ */
+declare const ActivityHandlerSchema: GenMessage<ActivityHandler>;
 /**
  * @generated from message hedgerow.v1.MethodNames
  */
@@ -8972,12 +9405,106 @@ type StepInput = Message<"hedgerow.v1.StepInput"> & {
      * @generated from field: optional bool is_queued = 8;
      */
     isQueued?: boolean | undefined;
+    /**
+     * Present if the step is the `done` or `failed` of an activity. It has `is_queued`, and no message. Its reply is ignored,
+     * and a rejection counts as a failure.
+     *
+     * @generated from field: hedgerow.v1.ActivityEnd activity_end = 9;
+     */
+    activityEnd?: ActivityEnd | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StepInput.
  * Use `create(StepInputSchema)` to create a new message.
  */
 declare const StepInputSchema: GenMessage<StepInput>;
+/**
+ * @generated from message hedgerow.v1.ActivityEnd
+ */
+type ActivityEnd = Message<"hedgerow.v1.ActivityEnd"> & {
+    /**
+     * @generated from field: string id = 1;
+     */
+    id: string;
+    /**
+     * @generated from field: string name = 2;
+     */
+    name: string;
+    /**
+     * JSON.
+     *
+     * @generated from field: string input = 3;
+     */
+    input: string;
+    /**
+     * @generated from oneof hedgerow.v1.ActivityEnd.outcome
+     */
+    outcome: {
+        /**
+         * JSON, for `done`.
+         *
+         * @generated from field: string result = 4;
+         */
+        value: string;
+        case: "result";
+    } | {
+        /**
+         * For `failed`.
+         *
+         * @generated from field: hedgerow.v1.ActivityFailure failure = 5;
+         */
+        value: ActivityFailure;
+        case: "failure";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.ActivityEnd.
+ * Use `create(ActivityEndSchema)` to create a new message.
+ */
+declare const ActivityEndSchema: GenMessage<ActivityEnd>;
+/**
+ * @generated from message hedgerow.v1.ActivityFailure
+ */
+type ActivityFailure = Message<"hedgerow.v1.ActivityFailure"> & {
+    /**
+     * `canceled`, `rejected`, or `exhausted` after the last attempt.
+     *
+     * @generated from field: string reason = 1;
+     */
+    reason: string;
+    /**
+     * The error of the last attempt, or the text of its rejection. It may be empty after a cancellation.
+     *
+     * @generated from field: string message = 2;
+     */
+    message: string;
+    /**
+     * The code of the rejection. Empty for other reasons.
+     *
+     * @generated from field: string code = 3;
+     */
+    code: string;
+    /**
+     * False: no attempt has begun, so the activity has had no effect.
+     *
+     * @generated from field: bool has_begun = 4;
+     */
+    hasBegun: boolean;
+    /**
+     * Number of the attempts that have counted.
+     *
+     * @generated from field: uint32 attempts = 5;
+     */
+    attempts: number;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityFailure.
+ * Use `create(ActivityFailureSchema)` to create a new message.
+ */
+declare const ActivityFailureSchema: GenMessage<ActivityFailure>;
 /**
  * @generated from message hedgerow.v1.NamedAlarmTimes
  */
@@ -9057,12 +9584,52 @@ type StepChange = Message<"hedgerow.v1.StepChange"> & {
      * @generated from field: hedgerow.v1.NamedAlarmChanges named_alarms = 6;
      */
     namedAlarms?: NamedAlarmChanges | undefined;
+    /**
+     * The activities that the step starts. A key without a state needs `state` too. See DeliveryResult.change_with_activities.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityStart started_activities = 7;
+     */
+    startedActivities: ActivityStart[];
+    /**
+     * Ids of the activities that the step cancels. An id that the actor does not have is ignored.
+     *
+     * @generated from field: repeated string canceled_activities = 8;
+     */
+    canceledActivities: string[];
 };
 /**
  * Describes the message hedgerow.v1.StepChange.
  * Use `create(StepChangeSchema)` to create a new message.
  */
 declare const StepChangeSchema: GenMessage<StepChange>;
+/**
+ * @generated from message hedgerow.v1.ActivityStart
+ */
+type ActivityStart = Message<"hedgerow.v1.ActivityStart"> & {
+    /**
+     * A new random UUID, in lower case.
+     *
+     * @generated from field: string id = 1;
+     */
+    id: string;
+    /**
+     * A name that the handler declares.
+     *
+     * @generated from field: string name = 2;
+     */
+    name: string;
+    /**
+     * JSON of at most 64 KiB.
+     *
+     * @generated from field: string input = 3;
+     */
+    input: string;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityStart.
+ * Use `create(ActivityStartSchema)` to create a new message.
+ */
+declare const ActivityStartSchema: GenMessage<ActivityStart>;
 /**
  * @generated from message hedgerow.v1.NamedAlarmChanges
  */
@@ -9223,6 +9790,13 @@ type DeliveryResult = Message<"hedgerow.v1.DeliveryResult"> & {
      * @generated from field: optional bool was_interrupted = 8;
      */
     wasInterrupted?: boolean | undefined;
+    /**
+     * In place of `change`, if the step starts or cancels activities. A node of 0.11.0 then fails the step for lack of
+     * `change`, and so never stores a state without its activities.
+     *
+     * @generated from field: hedgerow.v1.StepChange change_with_activities = 9;
+     */
+    changeWithActivities?: StepChange | undefined;
 };
 /**
  * Describes the message hedgerow.v1.DeliveryResult.
@@ -9942,6 +10516,37 @@ declare enum AlarmPhase {
  * Describes the enum hedgerow.v1.AlarmPhase.
  */
 declare const AlarmPhaseSchema: GenEnum<AlarmPhase>;
+/**
+ * @generated from enum hedgerow.v1.ActivityAction
+ */
+declare enum ActivityAction {
+    /**
+     * @generated from enum value: ACTIVITY_ACTION_UNSPECIFIED = 0;
+     */
+    UNSPECIFIED = 0,
+    /**
+     * Ends a back-off, or starts a failed activity again. A stored result is kept, and only `done` is retried.
+     *
+     * @generated from enum value: ACTIVITY_ACTION_RETRY = 1;
+     */
+    RETRY = 1,
+    /**
+     * Like a cancellation by the actor: `done` or `failed` follows.
+     *
+     * @generated from enum value: ACTIVITY_ACTION_CANCEL = 2;
+     */
+    CANCEL = 2,
+    /**
+     * Removes the activity without `done` or `failed`, even if it has a result. A running attempt is signaled.
+     *
+     * @generated from enum value: ACTIVITY_ACTION_DISCARD = 3;
+     */
+    DISCARD = 3
+}
+/**
+ * Describes the enum hedgerow.v1.ActivityAction.
+ */
+declare const ActivityActionSchema: GenEnum<ActivityAction>;
 /**
  * The handler that a delivery is for.
  *
@@ -11083,6 +11688,43 @@ declare const ActorService: GenService<{
         input: typeof EraseActorRequestSchema;
         output: typeof EraseActorResponseSchema;
     };
+    /**
+     * Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+     * `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+     * for each prefix as a whole. Since 0.12.0.
+     *
+     * After any error, list the call's `sequence` in `failed_sequences`, and call again.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.AcquireActivities
+     */
+    acquireActivities: {
+        methodKind: "unary";
+        input: typeof AcquireActivitiesRequestSchema;
+        output: typeof AcquireActivitiesResponseSchema;
+    };
+    /**
+     * Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+     * Renew each lock until this call has succeeded. Since 0.12.0.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.FinishActivities
+     */
+    finishActivities: {
+        methodKind: "unary";
+        input: typeof FinishActivitiesRequestSchema;
+        output: typeof FinishActivitiesResponseSchema;
+    };
+    /**
+     * Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+     *
+     * - `not_found`: the actor has no such activity (reason `no_activity`).
+     *
+     * @generated from rpc hedgerow.v1.ActorService.ChangeActivity
+     */
+    changeActivity: {
+        methodKind: "unary";
+        input: typeof ChangeActivityRequestSchema;
+        output: typeof ChangeActivityResponseSchema;
+    };
 }>;
 /**
  * An operator's view of the queued calls, which services commit to the inbox in their own transactions.
@@ -11783,5 +12425,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, FullWorkerSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, ListRunningStepsRequestSchema, ListRunningStepsResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, RunningStepSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StepProblemSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, UnreportedNodeSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, Actor, ActorCalls, ActorEraser, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmInfo, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, FullWorker, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallInfo, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, RunningStep, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInfo, StepInput, StepProblem, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UnreportedNode, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };
+export { AcquireActivitiesRequestSchema, AcquireActivitiesResponseSchema, AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActivityAction, ActivityActionSchema, ActivityAttemptSchema, ActivityEndSchema, ActivityFailureSchema, ActivityHandlerSchema, ActivityOfferSchema, ActivityStartSchema, ActivityStatusSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeActivityRequestSchema, ChangeActivityResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishActivitiesRequestSchema, FinishActivitiesResponseSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, FinishedAttemptSchema, FullWorkerSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, ListRunningStepsRequestSchema, ListRunningStepsResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, RunningStepSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StepProblemSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, UnreportedNodeSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
+export type { AcquireActivitiesRequest, AcquireActivitiesResponse, AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, ActivityAttempt, ActivityEnd, ActivityFailure, ActivityHandler, ActivityOffer, ActivityStart, ActivityStatus, Actor, ActorCalls, ActorEraser, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmInfo, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeActivityRequest, ChangeActivityResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishActivitiesRequest, FinishActivitiesResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, FinishedAttempt, FullWorker, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallInfo, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, RunningStep, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInfo, StepInput, StepProblem, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UnreportedNode, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };

@@ -99,7 +99,7 @@ const NO_NAME = "?";
 const TRACEPARENT = /^00-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/;
 const MAX_DATE_MS = Date.UTC(9999, 11, 31);
 
-function alarmOfFields(fields: unknown): StoredAlarm {
+export function alarmOfFields(fields: unknown): StoredAlarm {
   const { at, attempts, unended, undecided, unhandled, error } = (fields ?? {}) as Record<
     string,
     unknown

@@ -264,7 +264,8 @@ function stepResult(
   }));
   const namedAlarms = changes && create(NamedAlarmChangesSchema, { changes });
   const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
-  return { ...replyResult(reply, maxReplyBytes), change };
+  const activities = { startedActivities: [], canceledActivities: [] };
+  return { ...replyResult(reply, maxReplyBytes), change: { ...change, ...activities } };
 }
 
 function replyResult(value: Uint8Array, maxBytes: number): HandlerResult {

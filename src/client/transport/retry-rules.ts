@@ -104,6 +104,9 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   // The alarm may have fired since the first attempt, and would be set again.
   changeAlarm: "at most once",
   eraseActor: "idempotent",
+  acquireActivities: "at most once",
+  finishActivities: "idempotent",
+  changeActivity: "at most once",
   countQueuedCalls: "read",
   listQueuedCalls: "read",
   // A second attempt would also hit the calls that have failed or were queued since the first.

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireActivitiesRequest, AcquireActivitiesResponse, AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeActivityRequest, ChangeActivityResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishActivitiesRequest, FinishActivitiesResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -4119,6 +4119,31 @@ class ActorService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    async def acquire_activities(self, request: AcquireActivitiesRequest, ctx: RequestContext[AcquireActivitiesRequest, AcquireActivitiesResponse], /) -> AcquireActivitiesResponse:
+        """
+        Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+        `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+        for each prefix as a whole. Since 0.12.0.
+
+        After any error, list the call's `sequence` in `failed_sequences`, and call again.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def finish_activities(self, request: FinishActivitiesRequest, ctx: RequestContext[FinishActivitiesRequest, FinishActivitiesResponse], /) -> FinishActivitiesResponse:
+        """
+        Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+        Renew each lock until this call has succeeded. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def change_activity(self, request: ChangeActivityRequest, ctx: RequestContext[ChangeActivityRequest, ChangeActivityResponse], /) -> ChangeActivityResponse:
+        """
+        Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+
+        - `not_found`: the actor has no such activity (reason `no_activity`).
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     @classmethod
     def desc(cls) -> DescService:
         """Returns the descriptor for this service."""
@@ -4233,6 +4258,49 @@ class ActorServiceClient(ConnectClient, service=ActorService):
             """
             ...
 
+        async def acquire_activities(
+            self,
+            request: AcquireActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> AcquireActivitiesResponse:
+            """
+            Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+            `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+            for each prefix as a whole. Since 0.12.0.
+
+            After any error, list the call's `sequence` in `failed_sequences`, and call again.
+            """
+            ...
+
+        async def finish_activities(
+            self,
+            request: FinishActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> FinishActivitiesResponse:
+            """
+            Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+            Renew each lock until this call has succeeded. Since 0.12.0.
+            """
+            ...
+
+        async def change_activity(
+            self,
+            request: ChangeActivityRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ChangeActivityResponse:
+            """
+            Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+
+            - `not_found`: the actor has no such activity (reason `no_activity`).
+            """
+            ...
+
 class ActorServiceSync(Protocol):
     """
     The calls that show, repair and erase one durable actor, which is one key under a state prefix.
@@ -4282,6 +4350,31 @@ class ActorServiceSync(Protocol):
 
         - `expired`: `valid_until` has passed. This call erased nothing.
         - Any other error: the actor may be partly erased. Repeat the call.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def acquire_activities(self, request: AcquireActivitiesRequest, ctx: RequestContext[AcquireActivitiesRequest, AcquireActivitiesResponse], /) -> AcquireActivitiesResponse:
+        """
+        Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+        `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+        for each prefix as a whole. Since 0.12.0.
+
+        After any error, list the call's `sequence` in `failed_sequences`, and call again.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def finish_activities(self, request: FinishActivitiesRequest, ctx: RequestContext[FinishActivitiesRequest, FinishActivitiesResponse], /) -> FinishActivitiesResponse:
+        """
+        Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+        Renew each lock until this call has succeeded. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def change_activity(self, request: ChangeActivityRequest, ctx: RequestContext[ChangeActivityRequest, ChangeActivityResponse], /) -> ChangeActivityResponse:
+        """
+        Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+
+        - `not_found`: the actor has no such activity (reason `no_activity`).
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4390,6 +4483,49 @@ class ActorServiceClientSync(ConnectClientSync, service=ActorServiceSync):
 
             - `expired`: `valid_until` has passed. This call erased nothing.
             - Any other error: the actor may be partly erased. Repeat the call.
+            """
+            ...
+
+        def acquire_activities(
+            self,
+            request: AcquireActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> AcquireActivitiesResponse:
+            """
+            Begins attempts of due activities for the calling process, and names its attempts that were canceled. Waits up to
+            `wait` for either. A process has one such call at a time, at any node, and makes the next at once. A scope needs `rw`
+            for each prefix as a whole. Since 0.12.0.
+
+            After any error, list the call's `sequence` in `failed_sequences`, and call again.
+            """
+            ...
+
+        def finish_activities(
+            self,
+            request: FinishActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> FinishActivitiesResponse:
+            """
+            Stores how attempts have ended, and releases their locks. Any node takes the call, and a repeated call does no harm.
+            Renew each lock until this call has succeeded. Since 0.12.0.
+            """
+            ...
+
+        def change_activity(
+            self,
+            request: ChangeActivityRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ChangeActivityResponse:
+            """
+            Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
+
+            - `not_found`: the actor has no such activity (reason `no_activity`).
             """
             ...
 class InboxService(Protocol):

@@ -5975,7 +5975,7 @@ class GetActorRequest(Message[_GetActorRequestFields]):
 
         key: str
 
-_GetActorResponseFields: TypeAlias = Literal["state", "alarms", "owner", "declared", "running", "unreported", "problems"]
+_GetActorResponseFields: TypeAlias = Literal["state", "alarms", "owner", "declared", "running", "unreported", "problems", "activities"]
 
 class GetActorResponse(Message[_GetActorResponseFields]):
     """
@@ -6026,9 +6026,15 @@ class GetActorResponse(Message[_GetActorResponseFields]):
             ```proto
             repeated hedgerow.v1.StepProblem problems = 7;
             ```
+        activities:
+            The unfinished activities, oldest first. Since 0.12.0.
+
+            ```proto
+            repeated hedgerow.v1.ActivityStatus activities = 8;
+            ```
     """
 
-    __slots__ = ("state", "alarms", "owner", "declared", "running", "unreported", "problems")
+    __slots__ = ("state", "alarms", "owner", "declared", "running", "unreported", "problems", "activities")
 
     if TYPE_CHECKING:
 
@@ -6042,6 +6048,7 @@ class GetActorResponse(Message[_GetActorResponseFields]):
             running: list[RunningStep] | None = None,
             unreported: list[UnreportedNode] | None = None,
             problems: list[StepProblem] | None = None,
+            activities: list[ActivityStatus] | None = None,
         ) -> None:
             pass
 
@@ -6052,6 +6059,550 @@ class GetActorResponse(Message[_GetActorResponseFields]):
         running: list[RunningStep]
         unreported: list[UnreportedNode]
         problems: list[StepProblem]
+        activities: list[ActivityStatus]
+
+_ActivityStatusFields: TypeAlias = Literal["key", "id", "name", "phase", "start_time", "time", "attempts", "error", "is_canceled", "worker"]
+
+class ActivityStatus(Message[_ActivityStatusFields]):
+    """
+    An activity that its actor has started, and that has not ended.
+
+    ```proto
+    message hedgerow.v1.ActivityStatus
+    ```
+
+    Attributes:
+        key:
+            The actor's key.
+
+            ```proto
+            string key = 1;
+            ```
+        id:
+            ```proto
+            string id = 2;
+            ```
+        name:
+            ```proto
+            string name = 3;
+            ```
+        phase:
+            `waiting`: for its first attempt. `running`. `retrying`: it waits for a further attempt. `ending`: its result or
+            failure is stored, and waits for `done` or `failed`. `failed`: it waits for an operator. Later releases may add phases.
+
+            ```proto
+            string phase = 4;
+            ```
+        start_time:
+            Time of the step that has started it.
+
+            ```proto
+            optional google.protobuf.Timestamp start_time = 5;
+            ```
+        time:
+            While it runs, the start of the attempt. Otherwise the time of the next attempt or step. Absent if there is none.
+
+            ```proto
+            optional google.protobuf.Timestamp time = 6;
+            ```
+        attempts:
+            Number of attempts that have begun.
+
+            ```proto
+            uint32 attempts = 7;
+            ```
+        error:
+            The error of the last failed attempt, or of its `done` or `failed`. Empty: none.
+
+            ```proto
+            string error = 8;
+            ```
+        is_canceled:
+            Whether its cancellation was requested.
+
+            ```proto
+            bool is_canceled = 9;
+            ```
+        worker:
+            Name of the process that runs the attempt. Empty if none runs, and for a scope that may not write the key.
+
+            ```proto
+            string worker = 10;
+            ```
+    """
+
+    __slots__ = ("key", "id", "name", "phase", "start_time", "time", "attempts", "error", "is_canceled", "worker")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            key: str = "",
+            id: str = "",
+            name: str = "",
+            phase: str = "",
+            start_time: Timestamp | None = None,
+            time: Timestamp | None = None,
+            attempts: int = 0,
+            error: str = "",
+            is_canceled: bool = False,
+            worker: str = "",
+        ) -> None:
+            pass
+
+        key: str
+        id: str
+        name: str
+        phase: str
+        start_time: Timestamp | None
+        time: Timestamp | None
+        attempts: int
+        error: str
+        is_canceled: bool
+        worker: str
+
+_ChangeActivityRequestFields: TypeAlias = Literal["key", "id", "action"]
+
+class ChangeActivityRequest(Message[_ChangeActivityRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.ChangeActivityRequest
+    ```
+
+    Attributes:
+        key:
+            The actor's whole key.
+
+            ```proto
+            string key = 1;
+            ```
+        id:
+            ```proto
+            string id = 2;
+            ```
+        action:
+            ```proto
+            hedgerow.v1.ActivityAction action = 3;
+            ```
+    """
+
+    __slots__ = ("key", "id", "action")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            key: str = "",
+            id: str = "",
+            action: ActivityAction | None = None,
+        ) -> None:
+            pass
+
+        key: str
+        id: str
+        action: ActivityAction
+
+_ChangeActivityResponseFields: TypeAlias = Literal["changed", "activity"]
+
+class ChangeActivityResponse(Message[_ChangeActivityResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.ChangeActivityResponse
+    ```
+
+    Attributes:
+        changed:
+            False: the action does not apply, as a retry of a running activity.
+
+            ```proto
+            bool changed = 1;
+            ```
+        activity:
+            The activity after the change. Absent after a discard.
+
+            ```proto
+            optional hedgerow.v1.ActivityStatus activity = 2;
+            ```
+    """
+
+    __slots__ = ("changed", "activity")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            changed: bool = False,
+            activity: ActivityStatus | None = None,
+        ) -> None:
+            pass
+
+        changed: bool
+        activity: ActivityStatus | None
+
+_AcquireActivitiesRequestFields: TypeAlias = Literal["worker", "process", "sequence", "failed_sequences", "offers", "known_canceled", "wait"]
+
+class AcquireActivitiesRequest(Message[_AcquireActivitiesRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.AcquireActivitiesRequest
+    ```
+
+    Attributes:
+        worker:
+            A random id that the process keeps for its life, of at most 64 bytes.
+
+            ```proto
+            string worker = 1;
+            ```
+        process:
+            Name of the process for operators, such as its host and process id. Maximum 256 bytes.
+
+            ```proto
+            string process = 2;
+            ```
+        sequence:
+            Greater for each call of this `worker`, from 1.
+
+            ```proto
+            uint32 sequence = 3;
+            ```
+        failed_sequences:
+            The `sequence` of the newest calls that have failed within the last minute, at most 64. Their attempts are taken back.
+
+            ```proto
+            repeated uint32 failed_sequences = 4 [packed = true];
+            ```
+        offers:
+            All activities that the process declares, also those without capacity. At most 4,096.
+
+            ```proto
+            repeated hedgerow.v1.ActivityOffer offers = 5;
+            ```
+        known_canceled:
+            `canceled` of the previous response. The call waits until there is another.
+
+            ```proto
+            repeated string known_canceled = 6;
+            ```
+        wait:
+            At most 5 s. The call's deadline must be later.
+
+            ```proto
+            optional google.protobuf.Duration wait = 7;
+            ```
+    """
+
+    __slots__ = ("worker", "process", "sequence", "failed_sequences", "offers", "known_canceled", "wait")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            worker: str = "",
+            process: str = "",
+            sequence: int = 0,
+            failed_sequences: list[int] | None = None,
+            offers: list[ActivityOffer] | None = None,
+            known_canceled: list[str] | None = None,
+            wait: Duration | None = None,
+        ) -> None:
+            pass
+
+        worker: str
+        process: str
+        sequence: int
+        failed_sequences: list[int]
+        offers: list[ActivityOffer]
+        known_canceled: list[str]
+        wait: Duration | None
+
+_ActivityOfferFields: TypeAlias = Literal["prefix", "handler", "capacity"]
+
+class ActivityOffer(Message[_ActivityOfferFields]):
+    """
+    ```proto
+    message hedgerow.v1.ActivityOffer
+    ```
+
+    Attributes:
+        prefix:
+            The state prefix.
+
+            ```proto
+            string prefix = 1;
+            ```
+        handler:
+            The activity's name and retries, as for a named alarm. But the timeout is 600,000 ms if absent, and at most a day.
+
+            ```proto
+            optional hedgerow.v1.NamedAlarmHandler handler = 2;
+            ```
+        capacity:
+            Number of further attempts that the process can begin at once. 0 while it closes.
+
+            ```proto
+            uint32 capacity = 3;
+            ```
+    """
+
+    __slots__ = ("prefix", "handler", "capacity")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            handler: NamedAlarmHandler | None = None,
+            capacity: int = 0,
+        ) -> None:
+            pass
+
+        prefix: str
+        handler: NamedAlarmHandler | None
+        capacity: int
+
+_AcquireActivitiesResponseFields: TypeAlias = Literal["attempts", "canceled", "lease", "held_for"]
+
+class AcquireActivitiesResponse(Message[_AcquireActivitiesResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.AcquireActivitiesResponse
+    ```
+
+    Attributes:
+        attempts:
+            Report the end of each with FinishActivities.
+
+            ```proto
+            repeated hedgerow.v1.ActivityAttempt attempts = 1;
+            ```
+        canceled:
+            Lock tokens and ids of this worker's attempts that are canceled, as `TOKEN ID`. Signal those that still run.
+
+            ```proto
+            repeated string canceled = 2;
+            ```
+        lease:
+            The lease of the attempts' locks, for their renewals by RenewClaims or AcquireLock.
+
+            ```proto
+            optional google.protobuf.Duration lease = 3;
+            ```
+        held_for:
+            You hold the locks for this long from when you sent the request. It includes the call's wait, so it may exceed `lease`.
+
+            ```proto
+            optional google.protobuf.Duration held_for = 4;
+            ```
+    """
+
+    __slots__ = ("attempts", "canceled", "lease", "held_for")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attempts: list[ActivityAttempt] | None = None,
+            canceled: list[str] | None = None,
+            lease: Duration | None = None,
+            held_for: Duration | None = None,
+        ) -> None:
+            pass
+
+        attempts: list[ActivityAttempt]
+        canceled: list[str]
+        lease: Duration | None
+        held_for: Duration | None
+
+_ActivityAttemptFields: TypeAlias = Literal["prefix", "key", "id", "name", "input", "attempt", "fence", "traceparent"]
+
+class ActivityAttempt(Message[_ActivityAttemptFields]):
+    """
+    ```proto
+    message hedgerow.v1.ActivityAttempt
+    ```
+
+    Attributes:
+        prefix:
+            ```proto
+            string prefix = 1;
+            ```
+        key:
+            The actor's key.
+
+            ```proto
+            string key = 2;
+            ```
+        id:
+            The same in all attempts of the activity.
+
+            ```proto
+            string id = 3;
+            ```
+        name:
+            ```proto
+            string name = 4;
+            ```
+        input:
+            JSON.
+
+            ```proto
+            string input = 5;
+            ```
+        attempt:
+            From 1. An attempt that does not count has the same number as the next.
+
+            ```proto
+            uint32 attempt = 6;
+            ```
+        fence:
+            The lock that holds the attempt, and its fencing token.
+
+            ```proto
+            optional hedgerow.v1.Fence fence = 7;
+            ```
+        traceparent:
+            W3C trace context of the step that has started the activity. Empty if that was not traced.
+
+            ```proto
+            string traceparent = 8;
+            ```
+    """
+
+    __slots__ = ("prefix", "key", "id", "name", "input", "attempt", "fence", "traceparent")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            key: str = "",
+            id: str = "",
+            name: str = "",
+            input: str = "",
+            attempt: int = 0,
+            fence: Fence | None = None,
+            traceparent: str = "",
+        ) -> None:
+            pass
+
+        prefix: str
+        key: str
+        id: str
+        name: str
+        input: str
+        attempt: int
+        fence: Fence | None
+        traceparent: str
+
+_FinishActivitiesRequestFields: TypeAlias = Literal["attempts"]
+
+class FinishActivitiesRequest(Message[_FinishActivitiesRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.FinishActivitiesRequest
+    ```
+
+    Attributes:
+        attempts:
+            At most 256.
+
+            ```proto
+            repeated hedgerow.v1.FinishedAttempt attempts = 1;
+            ```
+    """
+
+    __slots__ = ("attempts",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attempts: list[FinishedAttempt] | None = None,
+        ) -> None:
+            pass
+
+        attempts: list[FinishedAttempt]
+
+_FinishedAttemptFields: TypeAlias = Literal["prefix", "key", "id", "token", "result", "failure", "rejection", "interrupted", "refused", "crashed"]
+
+class FinishedAttempt(Message[_FinishedAttemptFields]):
+    """
+    ```proto
+    message hedgerow.v1.FinishedAttempt
+    ```
+
+    Attributes:
+        prefix:
+            These four are those of the ActivityAttempt.
+
+            ```proto
+            string prefix = 1;
+            ```
+        key:
+            ```proto
+            string key = 2;
+            ```
+        id:
+            ```proto
+            string id = 3;
+            ```
+        token:
+            ```proto
+            string token = 4;
+            ```
+        outcome:
+            ```proto
+            oneof outcome
+            ```
+    """
+
+    __slots__ = ("prefix", "key", "id", "token", "outcome")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            prefix: str = "",
+            key: str = "",
+            id: str = "",
+            token: str = "",
+            outcome: Oneof[Literal["result"], str] | Oneof[Literal["failure"], str] | Oneof[Literal["rejection"], Rejection] | Oneof[Literal["interrupted"], bool] | Oneof[Literal["refused"], bool] | Oneof[Literal["crashed"], bool] | None = None,
+        ) -> None:
+            pass
+
+        prefix: str
+        key: str
+        id: str
+        token: str
+        outcome: Oneof[Literal["result"], str] | Oneof[Literal["failure"], str] | Oneof[Literal["rejection"], Rejection] | Oneof[Literal["interrupted"], bool] | Oneof[Literal["refused"], bool] | Oneof[Literal["crashed"], bool] | None
+
+_FinishActivitiesResponseFields: TypeAlias = NoReturn
+
+class FinishActivitiesResponse(Message[_FinishActivitiesResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.FinishActivitiesResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
 
 _RunningStepFields: TypeAlias = Literal["key", "kind", "name", "stage", "worker", "owner", "age", "waiting_calls", "is_abandoned", "deployment", "id", "timeout", "stage_age", "longest_wait"]
 
@@ -9318,7 +9869,7 @@ class StateHandlers(Message[_StateHandlersFields]):
 
         handlers: list[StateHandler]
 
-_StateHandlerFields: TypeAlias = Literal["prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms", "named_alarms", "max_threads", "methods"]
+_StateHandlerFields: TypeAlias = Literal["prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms", "named_alarms", "max_threads", "methods", "activities"]
 
 class StateHandler(Message[_StateHandlerFields]):
     """
@@ -9376,9 +9927,15 @@ class StateHandler(Message[_StateHandlerFields]):
             ```proto
             optional hedgerow.v1.MethodNames methods = 8;
             ```
+        activities:
+            The activities of a typed actor: at most 64, with different names. Since 0.12.0.
+
+            ```proto
+            repeated hedgerow.v1.ActivityHandler activities = 9;
+            ```
     """
 
-    __slots__ = ("prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms", "named_alarms", "max_threads", "methods")
+    __slots__ = ("prefix", "handles_alarm", "alarm_timeout_ms", "version", "max_concurrent_alarms", "named_alarms", "max_threads", "methods", "activities")
 
     if TYPE_CHECKING:
 
@@ -9393,6 +9950,7 @@ class StateHandler(Message[_StateHandlerFields]):
             named_alarms: NamedAlarmHandlers | None = None,
             max_threads: int | None = None,
             methods: MethodNames | None = None,
+            activities: list[ActivityHandler] | None = None,
         ) -> None:
             pass
 
@@ -9404,6 +9962,55 @@ class StateHandler(Message[_StateHandlerFields]):
         named_alarms: NamedAlarmHandlers | None
         max_threads: int
         methods: MethodNames | None
+        activities: list[ActivityHandler]
+
+_ActivityHandlerFields: TypeAlias = Literal["name", "has_done", "has_failed"]
+
+class ActivityHandler(Message[_ActivityHandlerFields]):
+    """
+    The steps that end an activity. AcquireActivities has its attempts.
+
+    ```proto
+    message hedgerow.v1.ActivityHandler
+    ```
+
+    Attributes:
+        name:
+            Up to 64 ASCII letters, digits, `_` and `-`. It begins with a letter.
+
+            ```proto
+            string name = 1;
+            ```
+        has_done:
+            Without `done`, a result ends the activity without a step.
+
+            ```proto
+            bool has_done = 2;
+            ```
+        has_failed:
+            Without `failed`, a canceled activity ends without a step, and a failed one waits for an operator.
+
+            ```proto
+            bool has_failed = 3;
+            ```
+    """
+
+    __slots__ = ("name", "has_done", "has_failed")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            name: str = "",
+            has_done: bool = False,
+            has_failed: bool = False,
+        ) -> None:
+            pass
+
+        name: str
+        has_done: bool
+        has_failed: bool
 
 _MethodNamesFields: TypeAlias = Literal["names"]
 
@@ -10309,7 +10916,7 @@ class DeliveredStream(Message[_DeliveredStreamFields]):
         metadata: dict[str, str]
         batch_bytes: int
 
-_StepInputFields: TypeAlias = Literal["prefix", "state", "is_alarm", "alarm_time", "time_ms", "alarm_name", "named_alarms", "is_queued"]
+_StepInputFields: TypeAlias = Literal["prefix", "state", "is_alarm", "alarm_time", "time_ms", "alarm_name", "named_alarms", "is_queued", "activity_end"]
 
 class StepInput(Message[_StepInputFields]):
     """
@@ -10368,9 +10975,16 @@ class StepInput(Message[_StepInputFields]):
             ```proto
             optional bool is_queued = 8;
             ```
+        activity_end:
+            Present if the step is the `done` or `failed` of an activity. It has `is_queued`, and no message. Its reply is ignored,
+            and a rejection counts as a failure.
+
+            ```proto
+            optional hedgerow.v1.ActivityEnd activity_end = 9;
+            ```
     """
 
-    __slots__ = ("prefix", "state", "is_alarm", "alarm_time", "time_ms", "alarm_name", "named_alarms", "is_queued")
+    __slots__ = ("prefix", "state", "is_alarm", "alarm_time", "time_ms", "alarm_name", "named_alarms", "is_queued", "activity_end")
 
     if TYPE_CHECKING:
 
@@ -10385,6 +10999,7 @@ class StepInput(Message[_StepInputFields]):
             alarm_name: str | None = None,
             named_alarms: NamedAlarmTimes | None = None,
             is_queued: bool | None = None,
+            activity_end: ActivityEnd | None = None,
         ) -> None:
             pass
 
@@ -10396,6 +11011,117 @@ class StepInput(Message[_StepInputFields]):
         alarm_name: str
         named_alarms: NamedAlarmTimes | None
         is_queued: bool
+        activity_end: ActivityEnd | None
+
+_ActivityEndFields: TypeAlias = Literal["id", "name", "input", "result", "failure"]
+
+class ActivityEnd(Message[_ActivityEndFields]):
+    """
+    ```proto
+    message hedgerow.v1.ActivityEnd
+    ```
+
+    Attributes:
+        id:
+            ```proto
+            string id = 1;
+            ```
+        name:
+            ```proto
+            string name = 2;
+            ```
+        input:
+            JSON.
+
+            ```proto
+            string input = 3;
+            ```
+        outcome:
+            ```proto
+            oneof outcome
+            ```
+    """
+
+    __slots__ = ("id", "name", "input", "outcome")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            id: str = "",
+            name: str = "",
+            input: str = "",
+            outcome: Oneof[Literal["result"], str] | Oneof[Literal["failure"], ActivityFailure] | None = None,
+        ) -> None:
+            pass
+
+        id: str
+        name: str
+        input: str
+        outcome: Oneof[Literal["result"], str] | Oneof[Literal["failure"], ActivityFailure] | None
+
+_ActivityFailureFields: TypeAlias = Literal["reason", "message", "code", "has_begun", "attempts"]
+
+class ActivityFailure(Message[_ActivityFailureFields]):
+    """
+    ```proto
+    message hedgerow.v1.ActivityFailure
+    ```
+
+    Attributes:
+        reason:
+            `canceled`, `rejected`, or `exhausted` after the last attempt.
+
+            ```proto
+            string reason = 1;
+            ```
+        message:
+            The error of the last attempt, or the text of its rejection. It may be empty after a cancellation.
+
+            ```proto
+            string message = 2;
+            ```
+        code:
+            The code of the rejection. Empty for other reasons.
+
+            ```proto
+            string code = 3;
+            ```
+        has_begun:
+            False: no attempt has begun, so the activity has had no effect.
+
+            ```proto
+            bool has_begun = 4;
+            ```
+        attempts:
+            Number of the attempts that have counted.
+
+            ```proto
+            uint32 attempts = 5;
+            ```
+    """
+
+    __slots__ = ("reason", "message", "code", "has_begun", "attempts")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            reason: str = "",
+            message: str = "",
+            code: str = "",
+            has_begun: bool = False,
+            attempts: int = 0,
+        ) -> None:
+            pass
+
+        reason: str
+        message: str
+        code: str
+        has_begun: bool
+        attempts: int
 
 _NamedAlarmTimesFields: TypeAlias = Literal["times"]
 
@@ -10463,7 +11189,7 @@ class NamedAlarmTime(Message[_NamedAlarmTimeFields]):
         name: str
         at_ms: float
 
-_StepChangeFields: TypeAlias = Literal["state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms", "named_alarms"]
+_StepChangeFields: TypeAlias = Literal["state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms", "named_alarms", "started_activities", "canceled_activities"]
 
 class StepChange(Message[_StepChangeFields]):
     """
@@ -10511,9 +11237,21 @@ class StepChange(Message[_StepChangeFields]):
             ```proto
             optional hedgerow.v1.NamedAlarmChanges named_alarms = 6;
             ```
+        started_activities:
+            The activities that the step starts. A key without a state needs `state` too. See DeliveryResult.change_with_activities.
+
+            ```proto
+            repeated hedgerow.v1.ActivityStart started_activities = 7;
+            ```
+        canceled_activities:
+            Ids of the activities that the step cancels. An id that the actor does not have is ignored.
+
+            ```proto
+            repeated string canceled_activities = 8;
+            ```
     """
 
-    __slots__ = ("state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms", "named_alarms")
+    __slots__ = ("state", "alarm_in_ms", "cancel_alarm", "delete", "alarm_at_ms", "named_alarms", "started_activities", "canceled_activities")
 
     if TYPE_CHECKING:
 
@@ -10526,6 +11264,8 @@ class StepChange(Message[_StepChangeFields]):
             delete: bool = False,
             alarm_at_ms: float | None = None,
             named_alarms: NamedAlarmChanges | None = None,
+            started_activities: list[ActivityStart] | None = None,
+            canceled_activities: list[str] | None = None,
         ) -> None:
             pass
 
@@ -10535,6 +11275,54 @@ class StepChange(Message[_StepChangeFields]):
         delete: bool
         alarm_at_ms: float
         named_alarms: NamedAlarmChanges | None
+        started_activities: list[ActivityStart]
+        canceled_activities: list[str]
+
+_ActivityStartFields: TypeAlias = Literal["id", "name", "input"]
+
+class ActivityStart(Message[_ActivityStartFields]):
+    """
+    ```proto
+    message hedgerow.v1.ActivityStart
+    ```
+
+    Attributes:
+        id:
+            A new random UUID, in lower case.
+
+            ```proto
+            string id = 1;
+            ```
+        name:
+            A name that the handler declares.
+
+            ```proto
+            string name = 2;
+            ```
+        input:
+            JSON of at most 64 KiB.
+
+            ```proto
+            string input = 3;
+            ```
+    """
+
+    __slots__ = ("id", "name", "input")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            id: str = "",
+            name: str = "",
+            input: str = "",
+        ) -> None:
+            pass
+
+        id: str
+        name: str
+        input: str
 
 _NamedAlarmChangesFields: TypeAlias = Literal["changes"]
 
@@ -10693,7 +11481,7 @@ class FinishDeliveriesRequest(Message[_FinishDeliveriesRequestFields]):
         attachment: str
         results: list[DeliveryResult]
 
-_DeliveryResultFields: TypeAlias = Literal["number", "reply", "failure", "refused", "rejection", "change", "has_exited", "was_interrupted"]
+_DeliveryResultFields: TypeAlias = Literal["number", "reply", "failure", "refused", "rejection", "change", "has_exited", "was_interrupted", "change_with_activities"]
 
 class DeliveryResult(Message[_DeliveryResultFields]):
     """
@@ -10740,9 +11528,16 @@ class DeliveryResult(Message[_DeliveryResultFields]):
             ```proto
             optional bool was_interrupted = 8;
             ```
+        change_with_activities:
+            In place of `change`, if the step starts or cancels activities. A node of 0.11.0 then fails the step for lack of
+            `change`, and so never stores a state without its activities.
+
+            ```proto
+            optional hedgerow.v1.StepChange change_with_activities = 9;
+            ```
     """
 
-    __slots__ = ("number", "rejection", "change", "has_exited", "was_interrupted", "result")
+    __slots__ = ("number", "rejection", "change", "has_exited", "was_interrupted", "change_with_activities", "result")
 
     if TYPE_CHECKING:
 
@@ -10755,6 +11550,7 @@ class DeliveryResult(Message[_DeliveryResultFields]):
             change: StepChange | None = None,
             has_exited: bool | None = None,
             was_interrupted: bool | None = None,
+            change_with_activities: StepChange | None = None,
         ) -> None:
             pass
 
@@ -10764,6 +11560,7 @@ class DeliveryResult(Message[_DeliveryResultFields]):
         change: StepChange | None
         has_exited: bool
         was_interrupted: bool
+        change_with_activities: StepChange | None
 
 _FinishDeliveriesResponseFields: TypeAlias = NoReturn
 
@@ -11897,6 +12694,42 @@ class AlarmPhase(Enum):
     LATE = 2
     FAILED = 3
 
+class ActivityAction(Enum):
+    """
+    ```proto
+    enum hedgerow.v1.ActivityAction
+    ```
+
+    Attributes:
+        UNSPECIFIED:
+            ```proto
+            ACTIVITY_ACTION_UNSPECIFIED = 0
+            ```
+        RETRY:
+            Ends a back-off, or starts a failed activity again. A stored result is kept, and only `done` is retried.
+
+            ```proto
+            ACTIVITY_ACTION_RETRY = 1
+            ```
+        CANCEL:
+            Like a cancellation by the actor: `done` or `failed` follows.
+
+            ```proto
+            ACTIVITY_ACTION_CANCEL = 2
+            ```
+        DISCARD:
+            Removes the activity without `done` or `failed`, even if it has a result. A running attempt is signaled.
+
+            ```proto
+            ACTIVITY_ACTION_DISCARD = 3
+            ```
+    """
+
+    UNSPECIFIED = 0
+    RETRY = 1
+    CANCEL = 2
+    DISCARD = 3
+
 class DeliveryKind(Enum):
     """
     The handler that a delivery is for.
@@ -11935,7 +12768,7 @@ class DeliveryKind(Enum):
 
 
 _DESC = file_desc(
-    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\x90\x02\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01\x12 \n\task_inbox\x18\x05 \x01(\x08H\x03R\x08askInbox\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processesB\x0c\n\n_ask_inbox"\xe9\x05\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n\x0chandler_gaps\x18\r \x03(\x0b2\x17.hedgerow.v1.HandlerGapR\x0bhandlerGaps\x12\x19\n\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01\x128\n\x07workers\x18\x0f \x01(\x0b2\x19.hedgerow.v1.WorkerReportH\x03R\x07workers\x88\x01\x01\x12\x1e\n\x08inbox_id\x18\x10 \x01(\tH\x04R\x07inboxId\x88\x01\x01\x12!\n\x0crestore_hold\x18\x11 \x01(\x08R\x0brestoreHoldB\n\n\x08_problemB\t\n\x07_attachB\x08\n\x06_scopeB\n\n\x08_workersB\x0b\n\t_inbox_id"y\n\x0cWorkerReport\x126\n\x08prefixes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.PrefixWorkersR\x08prefixes\x121\n\tcut_links\x18\x02 \x03(\x0b2\x14.hedgerow.v1.CutLinkR\x08cutLinks"\x83\x01\n\rPrefixWorkers\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x127\n\x08versions\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.VersionWorkersR\x08versions\x12!\n\x0chas_sidecars\x18\x03 \x01(\x08R\x0bhasSidecars"V\n\x0eVersionWorkers\x12\x18\n\x07version\x18\x01 \x01(\rR\x07version\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x14\n\x05names\x18\x03 \x03(\tR\x05names"3\n\x07CutLink\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n\x04home\x18\x02 \x01(\tR\x04home"b\n\nHandlerGap\x12\x12\n\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix"\xbc\x01\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner\x121\n\x12has_state_prefixes\x18\x03 \x01(\x08H\x00R\x10hasStatePrefixes\x88\x01\x01B\x15\n\x13_has_state_prefixes"\xac\x02\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01\x128\n\x07workers\x18\x05 \x01(\x0b2\x19.hedgerow.v1.WorkerReportH\x01R\x07workers\x88\x01\x01B\x17\n\x15_last_handler_failureB\n\n\x08_workers"\x85\x02\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count\x12\x15\n\x03key\x18\x06 \x01(\tH\x00R\x03key\x88\x01\x01\x12\x1c\n\x07is_step\x18\x07 \x01(\x08H\x01R\x06isStep\x88\x01\x01\x12\x19\n\x05alarm\x18\x08 \x01(\tH\x02R\x05alarm\x88\x01\x01B\x06\n\x04_keyB\n\n\x08_is_stepB\x08\n\x06_alarm"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xb5\x03\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x12#\n\rtoken_problem\x18\t \x01(\tR\x0ctokenProblem\x12\x16\n\x06scopes\x18\n \x01(\rR\x06scopes\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xf4\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil\x12\x1f\n\x08restores\x18\t \x01(\x08H\x00R\x08restores\x88\x01\x01B\x0b\n\t_restores":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xb1\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil\x12\x1d\n\x07partial\x18\x08 \x01(\x08H\x01R\x07partial\x88\x01\x01B\r\n\x0b_if_versionB\n\n\x08_partial"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\xb0\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil\x12\x1d\n\x07partial\x18\x08 \x01(\x08H\x01R\x07partial\x88\x01\x01B\r\n\x0b_if_versionB\n\n\x08_partial"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"\x99\x01\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken\x12*\n\x0erenew_snapshot\x18\x04 \x01(\x08H\x00R\rrenewSnapshot\x88\x01\x01B\x11\n\x0f_renew_snapshot"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"\xab\x01\n\x16SendToOwnerOnceRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x120\n\x06id_ttl\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05idTtlB\n\n\x08_callers"-\n\x17SendToOwnerOnceResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"\x93\x01\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05error\x12"\n\nerror_code\x18\x04 \x01(\tH\x01R\terrorCode\x88\x01\x01B\t\n\x07outcomeB\r\n\x0b_error_code"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"=\n\tByteBatch\x12\x16\n\x06values\x18\x01 \x01(\x0cR\x06values\x12\x18\n\x07offsets\x18\x02 \x01(\x0cR\x07offsets"\x92\x02\n\x11OpenStreamRequest\x12H\n\x08metadata\x18\x01 \x03(\x0b2,.hedgerow.v1.OpenStreamRequest.MetadataEntryR\x08metadata\x124\n\x07members\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StreamMembersR\x07members\x12@\n\x0eaccept_timeout\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\racceptTimeout\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"N\n\rStreamMembers\x12\x1b\n\tskip_self\x18\x01 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x02 \x03(\tR\nonlySendTo"y\n\x12OpenStreamResponse\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes"\xb6\x01\n\x12WriteStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x122\n\x08messages\x18\x03 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x12\x10\n\x03end\x18\x04 \x01(\x08R\x03end\x12\x1b\n\x06offers\x18\x05 \x01(\x08H\x00R\x06offers\x88\x01\x01B\t\n\x07_offers"~\n\x13WriteStreamResponse\x12\x1a\n\x08accepted\x18\x01 \x01(\x08R\x08accepted\x12\x16\n\x06closed\x18\x02 \x01(\x08R\x06closed\x12\x12\n\x04full\x18\x03 \x01(\x08R\x04full\x12\x1f\n\x0bbatch_bytes\x18\x04 \x01(\rR\nbatchBytes"\xb1\x01\n\x11ReadStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x1f\n\x08received\x18\x03 \x01(\x04H\x00R\x08received\x88\x01\x01\x12(\n\roffered_bytes\x18\x04 \x01(\rH\x01R\x0cofferedBytes\x88\x01\x01B\x0b\n\t_receivedB\x10\n\x0e_offered_bytes"\xd8\x01\n\x12ReadStreamResponse\x12-\n\x05parts\x18\x01 \x03(\x0b2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n\x03end\x18\x02 \x01(\x08R\x03end\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure\x12\x12\n\x04idle\x18\x04 \x01(\x08R\x04idle\x12#\n\rwants_receipt\x18\x05 \x01(\x08R\x0cwantsReceipt\x12\x12\n\x04full\x18\x06 \x01(\x08R\x04full"/\n\x13AwaitStreamsRequest\x12\x18\n\x07streams\x18\x01 \x03(\tR\x07streams",\n\x14AwaitStreamsResponse\x12\x14\n\x05ready\x18\x01 \x03(\tR\x05ready"\x8a\x01\n\nStreamPart\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x122\n\x08messages\x18\x02 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure",\n\x12CloseStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream"\x15\n\x13CloseStreamResponse"\xa6\x01\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12&\n\x0clast_version\x18\x04 \x01(\tH\x01R\x0blastVersion\x88\x01\x01B\n\n\x08_from_idB\x0f\n\r_last_version"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"\xb2\x01\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats\x12!\n\tresumable\x18\x03 \x01(\x08H\x00R\tresumable\x88\x01\x01\x12&\n\x0cresume_token\x18\x04 \x01(\tH\x01R\x0bresumeToken\x88\x01\x01B\x0c\n\n_resumableB\x0f\n\r_resume_token"\x9d\x01\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data\x12&\n\x0cresume_token\x18\x03 \x01(\tH\x00R\x0bresumeToken\x88\x01\x01\x12\x1d\n\x07resumed\x18\x04 \x01(\x08H\x01R\x07resumed\x88\x01\x01B\x0f\n\r_resume_tokenB\n\n\x08_resumed";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\x81\x03\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01\x12*\n\x0eacquisition_id\x18\x08 \x01(\tH\x02R\racquisitionId\x88\x01\x01\x12%\n\x0cnext_wait_id\x18\t \x01(\tH\x03R\nnextWaitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_idB\x11\n\x0f_acquisition_idB\x0f\n\r_next_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xb1\x02\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01\x12%\n\x0cnext_wait_id\x18\x08 \x01(\tH\x01R\nnextWaitId\x88\x01\x01B\n\n\x08_wait_idB\x0f\n\r_next_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xf9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked\x12 \n\tpermit_id\x18\x07 \x01(\tH\x00R\x08permitId\x88\x01\x01B\x0c\n\n_permit_id"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"o\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12 \n\tpermit_id\x18\x03 \x01(\tH\x00R\x08permitId\x88\x01\x01B\x0c\n\n_permit_id"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"~\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes\x12=\n\x07history\x18\x02 \x01(\x0b2\x1e.hedgerow.v1.StateHistoryTimesH\x00R\x07history\x88\x01\x01B\n\n\x08_history"\xa4\x01\n\x11StateHistoryTimes\x12P\n\x0cms_by_prefix\x18\x01 \x03(\x0b2..hedgerow.v1.StateHistoryTimes.MsByPrefixEntryR\nmsByPrefix\x1a=\n\x0fMsByPrefixEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01"\xbe\x01\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory\x12+\n\x0fkeep_history_ms\x18\x03 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01\x12\x1d\n\x07partial\x18\x04 \x01(\x08H\x01R\x07partial\x88\x01\x01B\x12\n\x10_keep_history_msB\n\n\x08_partial"o\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added\x12+\n\x0fkeep_history_ms\x18\x02 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n\x10_keep_history_ms"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"\xd8\x01\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n\x0blate_causes\x18\x05 \x03(\x0b2\x1b.hedgerow.v1.LateAlarmCauseR\nlateCauses\x12\x1f\n\x08retrying\x18\x06 \x01(\rH\x00R\x08retrying\x88\x01\x01B\x0b\n\t_retrying"b\n\x0eLateAlarmCause\x12\x12\n\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\xb2\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1f\n\x08retrying\x18\x05 \x01(\x08H\x00R\x08retrying\x88\x01\x01B\x0b\n\t_retrying"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xc5\x02\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error\x12\x17\n\x04name\x18\x06 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1f\n\x08retrying\x18\x07 \x01(\x08H\x01R\x08retrying\x88\x01\x01\x127\n\x07running\x18\x08 \x01(\x0b2\x18.hedgerow.v1.RunningStepH\x02R\x07running\x88\x01\x01B\x07\n\x05_nameB\x0b\n\t_retryingB\n\n\x08_running"m\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after\x12\x1d\n\x07partial\x18\x03 \x01(\x08H\x00R\x07partial\x88\x01\x01B\n\n\x08_partial"\x88\x01\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next\x127\n\x07skipped\x18\x03 \x01(\x0b2\x18.hedgerow.v1.SkippedKeysH\x00R\x07skipped\x88\x01\x01B\n\n\x08_skipped"7\n\x0bSkippedKeys\x12\x12\n\x04keys\x18\x01 \x03(\tR\x04keys\x12\x14\n\x05error\x18\x02 \x01(\tR\x05error"#\n\x0fGetActorRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xf6\x02\n\x10GetActorResponse\x12(\n\x05state\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05state\x120\n\x06alarms\x18\x02 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12<\n\x08declared\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.DeclaredAlarmsH\x00R\x08declared\x88\x01\x01\x122\n\x07running\x18\x05 \x03(\x0b2\x18.hedgerow.v1.RunningStepR\x07running\x12;\n\nunreported\x18\x06 \x03(\x0b2\x1b.hedgerow.v1.UnreportedNodeR\nunreported\x124\n\x08problems\x18\x07 \x03(\x0b2\x18.hedgerow.v1.StepProblemR\x08problemsB\x0b\n\t_declared"\xdb\x03\n\x0bRunningStep\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n\x05stage\x18\x04 \x01(\tR\x05stage\x12\x16\n\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n\x05owner\x18\x06 \x01(\tR\x05owner\x12+\n\x03age\x18\x07 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12#\n\rwaiting_calls\x18\x08 \x01(\rR\x0cwaitingCalls\x12!\n\x0cis_abandoned\x18\t \x01(\x08R\x0bisAbandoned\x12\x1e\n\ndeployment\x18\n \x01(\tR\ndeployment\x12\x0e\n\x02id\x18\x0b \x01(\tR\x02id\x123\n\x07timeout\x18\x0c \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x126\n\tstage_age\x18\r \x01(\x0b2\x19.google.protobuf.DurationR\x08stageAge\x12<\n\x0clongest_wait\x18\x0e \x01(\x0b2\x19.google.protobuf.DurationR\x0blongestWait"Y\n\x0eUnreportedNode\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x17\n\x07is_lost\x18\x03 \x01(\x08R\x06isLost"G\n\x17ListRunningStepsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit"\x8f\x02\n\x18ListRunningStepsResponse\x12.\n\x05steps\x18\x01 \x03(\x0b2\x18.hedgerow.v1.RunningStepR\x05steps\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12:\n\x0cfull_workers\x18\x03 \x03(\x0b2\x17.hedgerow.v1.FullWorkerR\x0bfullWorkers\x12;\n\nunreported\x18\x04 \x03(\x0b2\x1b.hedgerow.v1.UnreportedNodeR\nunreported\x124\n\x08problems\x18\x05 \x03(\x0b2\x18.hedgerow.v1.StepProblemR\x08problems"\x92\x01\n\x0bStepProblem\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix\x12\x1d\n\nis_warning\x18\x05 \x01(\x08R\tisWarning\x12\x12\n\x04node\x18\x06 \x01(\tR\x04node"\xc2\x01\n\nFullWorker\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n\x08capacity\x18\x02 \x01(\rR\x08capacity\x12\x1c\n\tabandoned\x18\x03 \x01(\rR\tabandoned\x120\n\x06oldest\x18\x04 \x01(\x0b2\x18.hedgerow.v1.RunningStepR\x06oldest\x124\n\x08full_for\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x07fullFor"&\n\x0eDeclaredAlarms\x12\x14\n\x05names\x18\x01 \x03(\tR\x05names"\xc2\x01\n\x12ChangeAlarmRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x05retry\x18\x03 \x01(\x08H\x00R\x05retry\x12.\n\x03set\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x03set\x12\x18\n\x06cancel\x18\x05 \x01(\x08H\x00R\x06cancel\x12\x13\n\x02id\x18\x06 \x01(\tH\x01R\x02id\x88\x01\x01B\x08\n\x06changeB\x05\n\x03_id"\xab\x01\n\x13ChangeAlarmResponse\x12\x18\n\x07changed\x18\x01 \x01(\x08R\x07changed\x12\x14\n\x05fired\x18\x02 \x01(\x08R\x05fired\x124\n\x08previous\x18\x03 \x01(\x0b2\x18.hedgerow.v1.AlarmStatusR\x08previous\x12.\n\x05alarm\x18\x04 \x01(\x0b2\x18.hedgerow.v1.AlarmStatusR\x05alarm"\x8d\x01\n\x11EraseActorRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n\x07callers\x18\x02 \x01(\tH\x00R\x07callers\x88\x01\x01\x12;\n\x0bvalid_until\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\n\n\x08_callers"\xb9\x01\n\x12EraseActorResponse\x12\x1b\n\thad_state\x18\x01 \x01(\x08R\x08hadState\x12\x16\n\x06alarms\x18\x02 \x01(\rR\x06alarms\x12\x10\n\x03ids\x18\x03 \x01(\rR\x03ids\x12&\n\x0cqueued_calls\x18\x04 \x01(\rH\x00R\x0bqueuedCalls\x88\x01\x01\x12\x19\n\x05found\x18\x05 \x01(\x08H\x01R\x05found\x88\x01\x01B\x0f\n\r_queued_callsB\x08\n\x06_found"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xd1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_atJ\x04\x08\x07\x10\x08R\rlegacy_holder"\xc9\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual\x12#\n\nsuperseded\x18\t \x01(\x08H\x00R\nsuperseded\x88\x01\x01B\r\n\x0b_superseded")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"D\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n\x02id\x18\x02 \x01(\tH\x00R\x02id\x88\x01\x01B\x05\n\x03_id"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"r\n\x10RepeatRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12.\n\x04time\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x13\n\x02id\x18\x03 \x01(\tH\x00R\x02id\x88\x01\x01B\x05\n\x03_id"=\n\x11RepeatRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"\x18\n\x16SharedSchedulesRequest"T\n\x17SharedSchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.SharedScheduleR\tschedules"@\n\x0eSharedSchedule\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n\x08clusters\x18\x02 \x03(\tR\x08clusters"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x03\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01\x12*\n\x0eacquisition_id\x18\x0c \x01(\tH\x02R\racquisitionId\x88\x01\x01\x12+\n\x0fis_process_zone\x18\r \x01(\x08H\x03R\risProcessZone\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_idB\x11\n\x0f_acquisition_idB\x12\n\x10_is_process_zone"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy"P\n\x10AwaitRunsRequest\x12<\n\tschedules\x18\x01 \x03(\x0b2\x1e.hedgerow.v1.AcquireRunRequestR\tschedules"%\n\x11AwaitRunsResponse\x12\x10\n\x03due\x18\x01 \x03(\rR\x03due"k\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12 \n\town_timer\x18\x03 \x01(\x08H\x00R\x08ownTimer\x88\x01\x01B\x0c\n\n_own_timer"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"D\n\x10RenewRunsRequest\x120\n\x04runs\x18\x01 \x03(\x0b2\x1c.hedgerow.v1.RenewRunRequestR\x04runs"H\n\x11RenewRunsResponse\x123\n\x08renewals\x18\x01 \x03(\x0b2\x17.hedgerow.v1.RunRenewalR\x08renewals"\x84\x01\n\nRunRenewal\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut\x12\x12\n\x04lost\x18\x03 \x01(\x08R\x04lost\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\x9c\x01\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error\x12 \n\town_timer\x18\x05 \x01(\x08H\x00R\x08ownTimer\x88\x01\x01B\x0c\n\n_own_timer"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\x93\x05\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach\x12\x1b\n\x06handle\x18\x0c \x01(\tH\x00R\x06handle\x88\x01\x01\x12-\n\x10max_record_bytes\x18\r \x01(\rH\x01R\x0emaxRecordBytes\x88\x01\x01\x12$\n\x0bmemory_used\x18\x0e \x01(\x04H\x02R\nmemoryUsed\x88\x01\x01\x12 \n\tdisk_used\x18\x0f \x01(\x04H\x03R\x08diskUsed\x88\x01\x01B\t\n\x07_handleB\x13\n\x11_max_record_bytesB\x0e\n\x0c_memory_usedB\x0c\n\n_disk_used"i\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n\x08segments\x18\x03 \x01(\rH\x00R\x08segments\x88\x01\x01B\x0b\n\t_segments":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"X\n\x10SpillOpenRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits"C\n\x11SpillOpenResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"(\n\x10SpillFindRequest\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store"C\n\x11SpillFindResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"\x8c\x01\n\x12SpillAppendRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x16\n\x06writer\x18\x02 \x01(\x04R\x06writer\x12\x14\n\x05first\x18\x03 \x01(\x04R\x05first\x120\n\x07records\x18\x04 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records"-\n\x13SpillAppendResponse\x12\x16\n\x06writer\x18\x01 \x01(\x04R\x06writer"[\n\x11SpillFetchRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from\x12\x13\n\x02to\x18\x03 \x01(\x04H\x00R\x02to\x88\x01\x01B\x05\n\x03_to"V\n\x12SpillFetchResponse\x120\n\x07records\x18\x01 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to"*\n\x10SpillFreeRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle"\x13\n\x11SpillFreeResponse"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\x8b\x01\n\x12RenewClaimsRequest\x125\n\x05locks\x18\x01 \x03(\x0b2\x1f.hedgerow.v1.AcquireLockRequestR\x05locks\x12>\n\x07permits\x18\x02 \x03(\x0b2$.hedgerow.v1.AcquireSemaphoreRequestR\x07permits"\x93\x01\n\x13RenewClaimsResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1d\n\nsend_alone\x18\x02 \x03(\rR\tsendAlone\x12\x16\n\x06failed\x18\x03 \x03(\rR\x06failed\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\x9d\x02\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\x12,\n\x0fallows_unserved\x18\x03 \x01(\x08H\x00R\x0eallowsUnserved\x88\x01\x01\x12(\n\rknows_workers\x18\x04 \x01(\x08H\x01R\x0cknowsWorkers\x88\x01\x01\x12"\n\nwas_worker\x18\x05 \x01(\x08H\x02R\twasWorker\x88\x01\x01B\x12\n\x10_allows_unservedB\x10\n\x0e_knows_workersB\r\n\x0b_was_worker"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"\xa1\x03\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n\x07version\x18\x04 \x01(\rH\x00R\x07version\x88\x01\x01\x127\n\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01\x12B\n\x0cnamed_alarms\x18\x06 \x01(\x0b2\x1f.hedgerow.v1.NamedAlarmHandlersR\x0bnamedAlarms\x12$\n\x0bmax_threads\x18\x07 \x01(\rH\x02R\nmaxThreads\x88\x01\x01\x122\n\x07methods\x18\x08 \x01(\x0b2\x18.hedgerow.v1.MethodNamesR\x07methodsB\n\n\x08_versionB\x18\n\x16_max_concurrent_alarmsB\x0e\n\x0c_max_threads"#\n\x0bMethodNames\x12\x14\n\x05names\x18\x01 \x03(\tR\x05names"P\n\x12NamedAlarmHandlers\x12:\n\x08handlers\x18\x01 \x03(\x0b2\x1e.hedgerow.v1.NamedAlarmHandlerR\x08handlers"\x8a\x02\n\x11NamedAlarmHandler\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n\x08attempts\x18\x02 \x01(\rH\x00R\x08attempts\x88\x01\x01\x12)\n\x0efirst_pause_ms\x18\x03 \x01(\rH\x01R\x0cfirstPauseMs\x88\x01\x01\x12-\n\x10longest_pause_ms\x18\x04 \x01(\rH\x02R\x0elongestPauseMs\x88\x01\x01\x12"\n\ntimeout_ms\x18\x05 \x01(\rH\x03R\ttimeoutMs\x88\x01\x01B\x0b\n\t_attemptsB\x11\n\x0f_first_pause_msB\x13\n\x11_longest_pause_msB\r\n\x0b_timeout_ms"\xd6\x04\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01\x127\n\x15checks_state_versions\x18\n \x01(\x08H\x01R\x13checksStateVersions\x88\x01\x01\x12*\n\x0erelays_streams\x18\x0b \x01(\x08H\x02R\rrelaysStreams\x88\x01\x01\x12/\n\x11runs_named_alarms\x18\x0c \x01(\x08H\x03R\x0frunsNamedAlarms\x88\x01\x01\x12 \n\tis_worker\x18\r \x01(\x08H\x04R\x08isWorker\x88\x01\x01B\r\n\x0b_runs_stepsB\x18\n\x16_checks_state_versionsB\x11\n\x0f_relays_streamsB\x14\n\x12_runs_named_alarmsB\x0c\n\n_is_worker"\xb4\x03\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures\x12c\n\x10earlier_handlers\x18\x07 \x03(\x0b28.hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntryR\x0fearlierHandlers\x1aB\n\x14EarlierHandlersEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\rR\x05value:\x028\x01"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\xdc\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x1f\n\x08unserved\x18\x06 \x01(\tH\x00R\x08unserved\x88\x01\x01\x12\x1a\n\x08canceled\x18\x07 \x03(\x04R\x08canceledB\x0b\n\t_unserved"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x85\x03\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01\x12*\n\x0ehandles_stream\x18\x07 \x01(\x08H\x01R\rhandlesStream\x88\x01\x01\x12=\n\x18handles_stream_broadcast\x18\x08 \x01(\x08H\x02R\x16handlesStreamBroadcast\x88\x01\x01B\x12\n\x10_has_leader_taskB\x11\n\x0f_handles_streamB\x1b\n\x19_handles_stream_broadcast"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xf4\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step\x124\n\x06stream\x18\x0f \x01(\x0b2\x1c.hedgerow.v1.DeliveredStreamR\x06stream\x12$\n\x0bowner_token\x18\x10 \x01(\tH\x00R\nownerToken\x88\x01\x01B\x0e\n\x0c_owner_token"\xc7\x01\n\x0fDeliveredStream\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12F\n\x08metadata\x18\x02 \x03(\x0b2*.hedgerow.v1.DeliveredStream.MetadataEntryR\x08metadata\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xec\x02\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n\x07time_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01\x12"\n\nalarm_name\x18\x06 \x01(\tH\x02R\talarmName\x88\x01\x01\x12?\n\x0cnamed_alarms\x18\x07 \x01(\x0b2\x1c.hedgerow.v1.NamedAlarmTimesR\x0bnamedAlarms\x12 \n\tis_queued\x18\x08 \x01(\x08H\x03R\x08isQueued\x88\x01\x01B\x08\n\x06_stateB\n\n\x08_time_msB\r\n\x0b_alarm_nameB\x0c\n\n_is_queued"D\n\x0fNamedAlarmTimes\x121\n\x05times\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.NamedAlarmTimeR\x05times"9\n\x0eNamedAlarmTime\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n\x05at_ms\x18\x02 \x01(\x01R\x04atMs"\x99\x02\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06delete\x12#\n\x0balarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01\x12A\n\x0cnamed_alarms\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.NamedAlarmChangesR\x0bnamedAlarmsB\x08\n\x06_stateB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"L\n\x11NamedAlarmChanges\x127\n\x07changes\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.NamedAlarmChangeR\x07changes"\xb3\x01\n\x10NamedAlarmChange\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x00R\talarmInMs\x88\x01\x01\x12#\n\x0balarm_at_ms\x18\x03 \x01(\x01H\x01R\talarmAtMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x04 \x01(\x08R\x0bcancelAlarmB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xde\x02\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06change\x12"\n\nhas_exited\x18\x07 \x01(\x08H\x01R\thasExited\x88\x01\x01\x12,\n\x0fwas_interrupted\x18\x08 \x01(\x08H\x02R\x0ewasInterrupted\x88\x01\x01B\x08\n\x06resultB\r\n\x0b_has_exitedB\x12\n\x10_was_interrupted"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x89\x03\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12\x1b\n\x06reason\x18\n \x01(\tH\x01R\x06reason\x88\x01\x01\x12-\n\x05facts\x18\x0b \x01(\x0b2\x17.hedgerow.v1.ErrorFactsR\x05factsB\n\n\x08_currentB\t\n\x07_reason"\x87\x01\n\nErrorFacts\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x10\n\x03why\x18\x02 \x01(\tR\x03why\x12\x14\n\x05limit\x18\x03 \x01(\tR\x05limit\x12\x14\n\x05value\x18\x04 \x01(\tR\x05value\x12#\n\rforeign_parts\x18\x05 \x03(\tR\x0cforeignParts"R\n\x17CountQueuedCallsRequest\x12&\n\x0cask_problems\x18\x01 \x01(\x08H\x00R\x0baskProblems\x88\x01\x01B\x0f\n\r_ask_problems"\xf1\x01\n\x18CountQueuedCallsResponse\x12\x1b\n\thas_inbox\x18\x01 \x01(\x08R\x08hasInbox\x129\n\x08prefixes\x18\x02 \x03(\x0b2\x1d.hedgerow.v1.QueuedCallCountsR\x08prefixes\x129\n\x08unserved\x18\x03 \x01(\x0b2\x1d.hedgerow.v1.QueuedCallCountsR\x08unserved\x128\n\x05setup\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.InboxSetupReportH\x00R\x05setup\x88\x01\x01B\x08\n\x06_setup"I\n\x10InboxSetupReport\x125\n\x08problems\x18\x01 \x03(\x0b2\x19.hedgerow.v1.InboxProblemR\x08problems"Y\n\x0cInboxProblem\x12\x18\n\x07problem\x18\x01 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x02 \x01(\tR\x03fix\x12\x1d\n\nis_warning\x18\x03 \x01(\x08R\tisWarning"\xf6\x01\n\x10QueuedCallCounts\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07waiting\x18\x02 \x01(\rR\x07waiting\x12\x18\n\x07stopped\x18\x03 \x01(\rR\x07stopped\x12\x1a\n\x08rejected\x18\x04 \x01(\rR\x08rejected\x12%\n\x0eoldest_seconds\x18\x05 \x01(\x01R\roldestSeconds\x12\x1d\n\noldest_key\x18\x06 \x01(\tR\toldestKey\x12\x1c\n\testimated\x18\x07 \x01(\x08R\testimated\x12\x16\n\x06failed\x18\x08 \x01(\rR\x06failed"\x8a\x01\n\x16ListQueuedCallsRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1a\n\x08troubled\x18\x03 \x01(\x08R\x08troubled\x12\x14\n\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x05 \x01(\rR\x05limit"b\n\x17ListQueuedCallsResponse\x123\n\x05calls\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.QueuedCallStatusR\x05calls\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xca\x01\n\x10QueuedCallStatus\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n\x07message\x18\x03 \x01(\tR\x07message\x12\x14\n\x05phase\x18\x04 \x01(\tR\x05phase\x122\n\x06queued\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06queued\x12\x1a\n\x08attempts\x18\x06 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error"\x94\x01\n\x17RetryQueuedCallsRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n\x06prefix\x18\x03 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x04 \x01(\tR\x05after\x12\x1d\n\x07partial\x18\x05 \x01(\x08H\x00R\x07partial\x88\x01\x01B\n\n\x08_partial"H\n\x18RetryQueuedCallsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"h\n\x18ImportQueuedCallsRequest\x123\n\x05calls\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.QueuedCallStatusR\x05calls\x12\x17\n\x07dry_run\x18\x02 \x01(\x08R\x06dryRun"4\n\x19ImportQueuedCallsResponse\x12\x17\n\x07new_ids\x18\x01 \x03(\tR\x06newIds"\xbb\x01\n\x19DiscardQueuedCallsRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n\x03all\x18\x03 \x01(\x08R\x03all\x12\x1b\n\x06prefix\x18\x04 \x01(\tH\x00R\x06prefix\x88\x01\x01\x127\n\x06chosen\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.QueuedCallIdsH\x01R\x06chosen\x88\x01\x01B\t\n\x07_prefixB\t\n\x07_chosen"!\n\rQueuedCallIds\x12\x10\n\x03ids\x18\x01 \x03(\tR\x03ids":\n\x1aDiscardQueuedCallsResponse\x12\x1c\n\tdiscarded\x18\x01 \x01(\rR\tdiscarded"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xcb+\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12\\\n\x0fSendToOwnerOnce\x12#.hedgerow.v1.SendToOwnerOnceRequest\x1a$.hedgerow.v1.SendToOwnerOnceResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12M\n\nOpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n\x0bWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n\nReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12S\n\x0cAwaitStreams\x12 .hedgerow.v1.AwaitStreamsRequest\x1a!.hedgerow.v1.AwaitStreamsResponse\x12P\n\x0bCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12J\n\tSpillOpen\x12\x1d.hedgerow.v1.SpillOpenRequest\x1a\x1e.hedgerow.v1.SpillOpenResponse\x12J\n\tSpillFind\x12\x1d.hedgerow.v1.SpillFindRequest\x1a\x1e.hedgerow.v1.SpillFindResponse\x12P\n\x0bSpillAppend\x12\x1f.hedgerow.v1.SpillAppendRequest\x1a .hedgerow.v1.SpillAppendResponse\x12M\n\nSpillFetch\x12\x1e.hedgerow.v1.SpillFetchRequest\x1a\x1f.hedgerow.v1.SpillFetchResponse\x12J\n\tSpillFree\x12\x1d.hedgerow.v1.SpillFreeRequest\x1a\x1e.hedgerow.v1.SpillFreeResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponse2\xa4\x01\n\nRunService\x12J\n\tAwaitRuns\x12\x1d.hedgerow.v1.AwaitRunsRequest\x1a\x1e.hedgerow.v1.AwaitRunsResponse\x12J\n\tRenewRuns\x12\x1d.hedgerow.v1.RenewRunsRequest\x1a\x1e.hedgerow.v1.RenewRunsResponse2\xbb\x01\n\x0fScheduleService\x12J\n\tRepeatRun\x12\x1d.hedgerow.v1.RepeatRunRequest\x1a\x1e.hedgerow.v1.RepeatRunResponse\x12\\\n\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xd9\x02\n\x0cActorService\x12G\n\x08GetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12_\n\x10ListRunningSteps\x12$.hedgerow.v1.ListRunningStepsRequest\x1a%.hedgerow.v1.ListRunningStepsResponse\x12P\n\x0bChangeAlarm\x12\x1f.hedgerow.v1.ChangeAlarmRequest\x1a .hedgerow.v1.ChangeAlarmResponse\x12M\n\nEraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse2\xf9\x03\n\x0cInboxService\x12_\n\x10CountQueuedCalls\x12$.hedgerow.v1.CountQueuedCallsRequest\x1a%.hedgerow.v1.CountQueuedCallsResponse\x12\\\n\x0fListQueuedCalls\x12#.hedgerow.v1.ListQueuedCallsRequest\x1a$.hedgerow.v1.ListQueuedCallsResponse\x12_\n\x10RetryQueuedCalls\x12$.hedgerow.v1.RetryQueuedCallsRequest\x1a%.hedgerow.v1.RetryQueuedCallsResponse\x12e\n\x12DiscardQueuedCalls\x12&.hedgerow.v1.DiscardQueuedCallsRequest\x1a\'.hedgerow.v1.DiscardQueuedCallsResponse\x12b\n\x11ImportQueuedCalls\x12%.hedgerow.v1.ImportQueuedCallsRequest\x1a&.hedgerow.v1.ImportQueuedCallsResponseb\x06proto3',
+    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\x90\x02\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01\x12(\n\rask_processes\x18\x04 \x01(\x08H\x02R\x0caskProcesses\x88\x01\x01\x12 \n\task_inbox\x18\x05 \x01(\x08H\x03R\x08askInbox\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readinessB\x10\n\x0e_ask_processesB\x0c\n\n_ask_inbox"\xe9\x05\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01\x126\n\x06attach\x18\x0c \x01(\x0b2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01\x12:\n\x0chandler_gaps\x18\r \x03(\x0b2\x17.hedgerow.v1.HandlerGapR\x0bhandlerGaps\x12\x19\n\x05scope\x18\x0e \x01(\tH\x02R\x05scope\x88\x01\x01\x128\n\x07workers\x18\x0f \x01(\x0b2\x19.hedgerow.v1.WorkerReportH\x03R\x07workers\x88\x01\x01\x12\x1e\n\x08inbox_id\x18\x10 \x01(\tH\x04R\x07inboxId\x88\x01\x01\x12!\n\x0crestore_hold\x18\x11 \x01(\x08R\x0brestoreHoldB\n\n\x08_problemB\t\n\x07_attachB\x08\n\x06_scopeB\n\n\x08_workersB\x0b\n\t_inbox_id"y\n\x0cWorkerReport\x126\n\x08prefixes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.PrefixWorkersR\x08prefixes\x121\n\tcut_links\x18\x02 \x03(\x0b2\x14.hedgerow.v1.CutLinkR\x08cutLinks"\x83\x01\n\rPrefixWorkers\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x127\n\x08versions\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.VersionWorkersR\x08versions\x12!\n\x0chas_sidecars\x18\x03 \x01(\x08R\x0bhasSidecars"V\n\x0eVersionWorkers\x12\x18\n\x07version\x18\x01 \x01(\rR\x07version\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x14\n\x05names\x18\x03 \x03(\tR\x05names"3\n\x07CutLink\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n\x04home\x18\x02 \x01(\tR\x04home"b\n\nHandlerGap\x12\x12\n\x04role\x18\x01 \x01(\tR\x04role\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix"\xbc\x01\n\x0cAttachReport\x120\n\x05nodes\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner\x121\n\x12has_state_prefixes\x18\x03 \x01(\x08H\x00R\x10hasStatePrefixes\x88\x01\x01B\x15\n\x13_has_state_prefixes"\xac\x02\n\rNodeProcesses\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tprocesses\x18\x02 \x03(\x0b2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12R\n\x14last_handler_failure\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.HandlerFailureH\x00R\x12lastHandlerFailure\x88\x01\x01\x128\n\x07workers\x18\x05 \x01(\x0b2\x19.hedgerow.v1.WorkerReportH\x01R\x07workers\x88\x01\x01B\x17\n\x15_last_handler_failureB\n\n\x08_workers"\x85\x02\n\x0eHandlerFailure\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12+\n\x03age\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12\x14\n\x05count\x18\x05 \x01(\x04R\x05count\x12\x15\n\x03key\x18\x06 \x01(\tH\x00R\x03key\x88\x01\x01\x12\x1c\n\x07is_step\x18\x07 \x01(\x08H\x01R\x06isStep\x88\x01\x01\x12\x19\n\x05alarm\x18\x08 \x01(\tH\x02R\x05alarm\x88\x01\x01B\x06\n\x04_keyB\n\n\x08_is_stepB\x08\n\x06_alarm"U\n\rProcessStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n\x07standby\x18\x03 \x03(\tR\x07standby">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xb5\x03\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x12#\n\rtoken_problem\x18\t \x01(\tR\x0ctokenProblem\x12\x16\n\x06scopes\x18\n \x01(\rR\x06scopes\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xf4\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil\x12\x1f\n\x08restores\x18\t \x01(\x08H\x00R\x08restores\x88\x01\x01B\x0b\n\t_restores":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xb1\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil\x12\x1d\n\x07partial\x18\x08 \x01(\x08H\x01R\x07partial\x88\x01\x01B\r\n\x0b_if_versionB\n\n\x08_partial"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\xb0\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil\x12\x1d\n\x07partial\x18\x08 \x01(\x08H\x01R\x07partial\x88\x01\x01B\r\n\x0b_if_versionB\n\n\x08_partial"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"\x99\x01\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken\x12*\n\x0erenew_snapshot\x18\x04 \x01(\x08H\x00R\rrenewSnapshot\x88\x01\x01B\x11\n\x0f_renew_snapshot"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"\xab\x01\n\x16SendToOwnerOnceRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x120\n\x06id_ttl\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05idTtlB\n\n\x08_callers"-\n\x17SendToOwnerOnceResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"\x93\x01\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05error\x12"\n\nerror_code\x18\x04 \x01(\tH\x01R\terrorCode\x88\x01\x01B\t\n\x07outcomeB\r\n\x0b_error_code"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"=\n\tByteBatch\x12\x16\n\x06values\x18\x01 \x01(\x0cR\x06values\x12\x18\n\x07offsets\x18\x02 \x01(\x0cR\x07offsets"\x92\x02\n\x11OpenStreamRequest\x12H\n\x08metadata\x18\x01 \x03(\x0b2,.hedgerow.v1.OpenStreamRequest.MetadataEntryR\x08metadata\x124\n\x07members\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StreamMembersR\x07members\x12@\n\x0eaccept_timeout\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\racceptTimeout\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"N\n\rStreamMembers\x12\x1b\n\tskip_self\x18\x01 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x02 \x03(\tR\nonlySendTo"y\n\x12OpenStreamResponse\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12*\n\x11max_message_bytes\x18\x02 \x01(\rR\x0fmaxMessageBytes\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes"\xb6\x01\n\x12WriteStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x122\n\x08messages\x18\x03 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x12\x10\n\x03end\x18\x04 \x01(\x08R\x03end\x12\x1b\n\x06offers\x18\x05 \x01(\x08H\x00R\x06offers\x88\x01\x01B\t\n\x07_offers"~\n\x13WriteStreamResponse\x12\x1a\n\x08accepted\x18\x01 \x01(\x08R\x08accepted\x12\x16\n\x06closed\x18\x02 \x01(\x08R\x06closed\x12\x12\n\x04full\x18\x03 \x01(\x08R\x04full\x12\x1f\n\x0bbatch_bytes\x18\x04 \x01(\rR\nbatchBytes"\xb1\x01\n\x11ReadStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x1f\n\x08received\x18\x03 \x01(\x04H\x00R\x08received\x88\x01\x01\x12(\n\roffered_bytes\x18\x04 \x01(\rH\x01R\x0cofferedBytes\x88\x01\x01B\x0b\n\t_receivedB\x10\n\x0e_offered_bytes"\xd8\x01\n\x12ReadStreamResponse\x12-\n\x05parts\x18\x01 \x03(\x0b2\x17.hedgerow.v1.StreamPartR\x05parts\x12\x10\n\x03end\x18\x02 \x01(\x08R\x03end\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure\x12\x12\n\x04idle\x18\x04 \x01(\x08R\x04idle\x12#\n\rwants_receipt\x18\x05 \x01(\x08R\x0cwantsReceipt\x12\x12\n\x04full\x18\x06 \x01(\x08R\x04full"/\n\x13AwaitStreamsRequest\x12\x18\n\x07streams\x18\x01 \x03(\tR\x07streams",\n\x14AwaitStreamsResponse\x12\x14\n\x05ready\x18\x01 \x03(\tR\x05ready"\x8a\x01\n\nStreamPart\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x122\n\x08messages\x18\x02 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x08messages\x124\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x07failure",\n\x12CloseStreamRequest\x12\x16\n\x06stream\x18\x01 \x01(\tR\x06stream"\x15\n\x13CloseStreamResponse"\xa6\x01\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12&\n\x0clast_version\x18\x04 \x01(\tH\x01R\x0blastVersion\x88\x01\x01B\n\n\x08_from_idB\x0f\n\r_last_version"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\x81\x01\n\x0ePublishRequest\x125\n\x08messages\x18\x01 \x03(\x0b2\x19.hedgerow.v1.TopicMessageR\x08messages\x12\x1c\n\tpublisher\x18\x02 \x01(\tR\tpublisher\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"8\n\x0cTopicMessage\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data"\x11\n\x0fPublishResponse"\xb2\x01\n\x10SubscribeRequest\x12\x14\n\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats\x12!\n\tresumable\x18\x03 \x01(\x08H\x00R\tresumable\x88\x01\x01\x12&\n\x0cresume_token\x18\x04 \x01(\tH\x01R\x0bresumeToken\x88\x01\x01B\x0c\n\n_resumableB\x0f\n\r_resume_token"\x9d\x01\n\x11SubscribeResponse\x12\x10\n\x03gap\x18\x01 \x01(\x08R\x03gap\x12\x12\n\x04data\x18\x02 \x03(\x0cR\x04data\x12&\n\x0cresume_token\x18\x03 \x01(\tH\x00R\x0bresumeToken\x88\x01\x01\x12\x1d\n\x07resumed\x18\x04 \x01(\x08H\x01R\x07resumed\x88\x01\x01B\x0f\n\r_resume_tokenB\n\n\x08_resumed";\n\x10WatchFeedRequest\x12\'\n\x03add\x18\x01 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add"\xd9\x02\n\x11WatchFeedResponse\x12\x10\n\x03ids\x18\x01 \x03(\rR\x03ids\x12\x14\n\x04feed\x18\x02 \x01(\tH\x00R\x04feed\x126\n\x06opened\x18\x03 \x01(\x0b2\x1c.hedgerow.v1.FeedItemsOpenedH\x00R\x06opened\x121\n\x03log\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.WatchLogResponseH\x00R\x03log\x12:\n\x06prefix\x18\x05 \x01(\x0b2 .hedgerow.v1.WatchPrefixResponseH\x00R\x06prefix\x126\n\x05topic\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.SubscribeResponseH\x00R\x05topic\x124\n\x07failure\x18\x07 \x01(\x0b2\x18.hedgerow.v1.FeedFailureH\x00R\x07failureB\x07\n\x05event"\x11\n\x0fFeedItemsOpened"Y\n\x0bFeedFailure\x12\x18\n\x07message\x18\x01 \x01(\tR\x07message\x120\n\x06detail\x18\x02 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xc9\x01\n\x08FeedItem\x12\x0e\n\x02id\x18\x01 \x01(\rR\x02id\x120\n\x03log\x18\x02 \x01(\x0b2\x1c.hedgerow.v1.WatchLogRequestH\x00R\x03log\x129\n\x06prefix\x18\x03 \x01(\x0b2\x1f.hedgerow.v1.WatchPrefixRequestH\x00R\x06prefix\x125\n\x05topic\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.SubscribeRequestH\x00R\x05topicB\t\n\x07request"h\n\x11ChangeFeedRequest\x12\x12\n\x04feed\x18\x01 \x01(\tR\x04feed\x12\'\n\x03add\x18\x02 \x03(\x0b2\x15.hedgerow.v1.FeedItemR\x03add\x12\x16\n\x06remove\x18\x03 \x03(\rR\x06remove"\x14\n\x12ChangeFeedResponse"\x81\x03\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01\x12*\n\x0eacquisition_id\x18\x08 \x01(\tH\x02R\racquisitionId\x88\x01\x01\x12%\n\x0cnext_wait_id\x18\t \x01(\tH\x03R\nnextWaitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_idB\x11\n\x0f_acquisition_idB\x0f\n\r_next_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xb1\x02\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01\x12%\n\x0cnext_wait_id\x18\x08 \x01(\tH\x01R\nnextWaitId\x88\x01\x01B\n\n\x08_wait_idB\x0f\n\r_next_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xf9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked\x12 \n\tpermit_id\x18\x07 \x01(\tH\x00R\x08permitId\x88\x01\x01B\x0c\n\n_permit_id"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"o\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12 \n\tpermit_id\x18\x03 \x01(\tH\x00R\x08permitId\x88\x01\x01B\x0c\n\n_permit_id"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x16\n\x14StatePrefixesRequest"~\n\x15StatePrefixesResponse\x12\x1a\n\x08prefixes\x18\x01 \x03(\tR\x08prefixes\x12=\n\x07history\x18\x02 \x01(\x0b2\x1e.hedgerow.v1.StateHistoryTimesH\x00R\x07history\x88\x01\x01B\n\n\x08_history"\xa4\x01\n\x11StateHistoryTimes\x12P\n\x0cms_by_prefix\x18\x01 \x03(\x0b2..hedgerow.v1.StateHistoryTimes.MsByPrefixEntryR\nmsByPrefix\x1a=\n\x0fMsByPrefixEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01"\xbe\x01\n\x15AddStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12!\n\x0ctrim_history\x18\x02 \x01(\x08R\x0btrimHistory\x12+\n\x0fkeep_history_ms\x18\x03 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01\x12\x1d\n\x07partial\x18\x04 \x01(\x08H\x01R\x07partial\x88\x01\x01B\x12\n\x10_keep_history_msB\n\n\x08_partial"o\n\x16AddStatePrefixResponse\x12\x14\n\x05added\x18\x01 \x01(\x08R\x05added\x12+\n\x0fkeep_history_ms\x18\x02 \x01(\x01H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n\x10_keep_history_ms"2\n\x18RemoveStatePrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix"\x1b\n\x19RemoveStatePrefixResponse"\x14\n\x12AlarmCountsRequest"f\n\x13AlarmCountsResponse\x125\n\x08prefixes\x18\x01 \x03(\x0b2\x19.hedgerow.v1.PrefixAlarmsR\x08prefixes\x12\x18\n\x07partial\x18\x02 \x01(\x08R\x07partial"\xd8\x01\n\x0cPrefixAlarms\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07pending\x18\x02 \x01(\rR\x07pending\x12\x12\n\x04late\x18\x03 \x01(\rR\x04late\x12\x16\n\x06failed\x18\x04 \x01(\rR\x06failed\x12<\n\x0blate_causes\x18\x05 \x03(\x0b2\x1b.hedgerow.v1.LateAlarmCauseR\nlateCauses\x12\x1f\n\x08retrying\x18\x06 \x01(\rH\x00R\x08retrying\x88\x01\x01B\x0b\n\t_retrying"b\n\x0eLateAlarmCause\x12\x12\n\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\xb2\x01\n\rAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12/\n\x06phases\x18\x02 \x03(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x06phases\x12\x14\n\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x04 \x01(\rR\x05limit\x12\x1f\n\x08retrying\x18\x05 \x01(\x08H\x00R\x08retrying\x88\x01\x01B\x0b\n\t_retrying"V\n\x0eAlarmsResponse\x120\n\x06alarms\x18\x01 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xc5\x02\n\x0bAlarmStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12-\n\x05phase\x18\x02 \x01(\x0e2\x17.hedgerow.v1.AlarmPhaseR\x05phase\x12.\n\x04time\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x05 \x01(\tR\x05error\x12\x17\n\x04name\x18\x06 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1f\n\x08retrying\x18\x07 \x01(\x08H\x01R\x08retrying\x88\x01\x01\x127\n\x07running\x18\x08 \x01(\x0b2\x18.hedgerow.v1.RunningStepH\x02R\x07running\x88\x01\x01B\x07\n\x05_nameB\x0b\n\t_retryingB\n\n\x08_running"m\n\x12RetryAlarmsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x02 \x01(\tR\x05after\x12\x1d\n\x07partial\x18\x03 \x01(\x08H\x00R\x07partial\x88\x01\x01B\n\n\x08_partial"\x88\x01\n\x13RetryAlarmsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next\x127\n\x07skipped\x18\x03 \x01(\x0b2\x18.hedgerow.v1.SkippedKeysH\x00R\x07skipped\x88\x01\x01B\n\n\x08_skipped"7\n\x0bSkippedKeys\x12\x12\n\x04keys\x18\x01 \x03(\tR\x04keys\x12\x14\n\x05error\x18\x02 \x01(\tR\x05error"#\n\x0fGetActorRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xb3\x03\n\x10GetActorResponse\x12(\n\x05state\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05state\x120\n\x06alarms\x18\x02 \x03(\x0b2\x18.hedgerow.v1.AlarmStatusR\x06alarms\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12<\n\x08declared\x18\x04 \x01(\x0b2\x1b.hedgerow.v1.DeclaredAlarmsH\x00R\x08declared\x88\x01\x01\x122\n\x07running\x18\x05 \x03(\x0b2\x18.hedgerow.v1.RunningStepR\x07running\x12;\n\nunreported\x18\x06 \x03(\x0b2\x1b.hedgerow.v1.UnreportedNodeR\nunreported\x124\n\x08problems\x18\x07 \x03(\x0b2\x18.hedgerow.v1.StepProblemR\x08problems\x12;\n\nactivities\x18\x08 \x03(\x0b2\x1b.hedgerow.v1.ActivityStatusR\nactivitiesB\x0b\n\t_declared"\xb2\x02\n\x0eActivityStatus\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n\x05phase\x18\x04 \x01(\tR\x05phase\x129\n\nstart_time\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\tstartTime\x12.\n\x04time\x18\x06 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x1a\n\x08attempts\x18\x07 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x08 \x01(\tR\x05error\x12\x1f\n\x0bis_canceled\x18\t \x01(\x08R\nisCanceled\x12\x16\n\x06worker\x18\n \x01(\tR\x06worker"n\n\x15ChangeActivityRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id\x123\n\x06action\x18\x03 \x01(\x0e2\x1b.hedgerow.v1.ActivityActionR\x06action"k\n\x16ChangeActivityResponse\x12\x18\n\x07changed\x18\x01 \x01(\x08R\x07changed\x127\n\x08activity\x18\x02 \x01(\x0b2\x1b.hedgerow.v1.ActivityStatusR\x08activity"\x9d\x02\n\x18AcquireActivitiesRequest\x12\x16\n\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n\x07process\x18\x02 \x01(\tR\x07process\x12\x1a\n\x08sequence\x18\x03 \x01(\rR\x08sequence\x12)\n\x10failed_sequences\x18\x04 \x03(\rR\x0ffailedSequences\x122\n\x06offers\x18\x05 \x03(\x0b2\x1a.hedgerow.v1.ActivityOfferR\x06offers\x12%\n\x0eknown_canceled\x18\x06 \x03(\tR\rknownCanceled\x12-\n\x04wait\x18\x07 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait"}\n\rActivityOffer\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x128\n\x07handler\x18\x02 \x01(\x0b2\x1e.hedgerow.v1.NamedAlarmHandlerR\x07handler\x12\x1a\n\x08capacity\x18\x03 \x01(\rR\x08capacity"\xd8\x01\n\x19AcquireActivitiesResponse\x128\n\x08attempts\x18\x01 \x03(\x0b2\x1c.hedgerow.v1.ActivityAttemptR\x08attempts\x12\x1a\n\x08canceled\x18\x02 \x03(\tR\x08canceled\x12/\n\x05lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x124\n\x08held_for\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x07heldFor"\xdb\x01\n\x0fActivityAttempt\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x10\n\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x14\n\x05input\x18\x05 \x01(\tR\x05input\x12\x18\n\x07attempt\x18\x06 \x01(\rR\x07attempt\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12 \n\x0btraceparent\x18\x08 \x01(\tR\x0btraceparent"S\n\x17FinishActivitiesRequest\x128\n\x08attempts\x18\x01 \x03(\x0b2\x1c.hedgerow.v1.FinishedAttemptR\x08attempts"\xb6\x02\n\x0fFinishedAttempt\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x10\n\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x12\x18\n\x06result\x18\x05 \x01(\tH\x00R\x06result\x12\x1a\n\x07failure\x18\x06 \x01(\tH\x00R\x07failure\x126\n\trejection\x18\x07 \x01(\x0b2\x16.hedgerow.v1.RejectionH\x00R\trejection\x12"\n\x0binterrupted\x18\x08 \x01(\x08H\x00R\x0binterrupted\x12\x1a\n\x07refused\x18\t \x01(\x08H\x00R\x07refused\x12\x1a\n\x07crashed\x18\n \x01(\x08H\x00R\x07crashedB\t\n\x07outcome"\x1a\n\x18FinishActivitiesResponse"\xdb\x03\n\x0bRunningStep\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n\x05stage\x18\x04 \x01(\tR\x05stage\x12\x16\n\x06worker\x18\x05 \x01(\tR\x06worker\x12\x14\n\x05owner\x18\x06 \x01(\tR\x05owner\x12+\n\x03age\x18\x07 \x01(\x0b2\x19.google.protobuf.DurationR\x03age\x12#\n\rwaiting_calls\x18\x08 \x01(\rR\x0cwaitingCalls\x12!\n\x0cis_abandoned\x18\t \x01(\x08R\x0bisAbandoned\x12\x1e\n\ndeployment\x18\n \x01(\tR\ndeployment\x12\x0e\n\x02id\x18\x0b \x01(\tR\x02id\x123\n\x07timeout\x18\x0c \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x126\n\tstage_age\x18\r \x01(\x0b2\x19.google.protobuf.DurationR\x08stageAge\x12<\n\x0clongest_wait\x18\x0e \x01(\x0b2\x19.google.protobuf.DurationR\x0blongestWait"Y\n\x0eUnreportedNode\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05cause\x18\x02 \x01(\tR\x05cause\x12\x17\n\x07is_lost\x18\x03 \x01(\x08R\x06isLost"G\n\x17ListRunningStepsRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit"\x8f\x02\n\x18ListRunningStepsResponse\x12.\n\x05steps\x18\x01 \x03(\x0b2\x18.hedgerow.v1.RunningStepR\x05steps\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12:\n\x0cfull_workers\x18\x03 \x03(\x0b2\x17.hedgerow.v1.FullWorkerR\x0bfullWorkers\x12;\n\nunreported\x18\x04 \x03(\x0b2\x1b.hedgerow.v1.UnreportedNodeR\nunreported\x124\n\x08problems\x18\x05 \x03(\x0b2\x18.hedgerow.v1.StepProblemR\x08problems"\x92\x01\n\x0bStepProblem\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n\x07problem\x18\x03 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x04 \x01(\tR\x03fix\x12\x1d\n\nis_warning\x18\x05 \x01(\x08R\tisWarning\x12\x12\n\x04node\x18\x06 \x01(\tR\x04node"\xc2\x01\n\nFullWorker\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n\x08capacity\x18\x02 \x01(\rR\x08capacity\x12\x1c\n\tabandoned\x18\x03 \x01(\rR\tabandoned\x120\n\x06oldest\x18\x04 \x01(\x0b2\x18.hedgerow.v1.RunningStepR\x06oldest\x124\n\x08full_for\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x07fullFor"&\n\x0eDeclaredAlarms\x12\x14\n\x05names\x18\x01 \x03(\tR\x05names"\xc2\x01\n\x12ChangeAlarmRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n\x05retry\x18\x03 \x01(\x08H\x00R\x05retry\x12.\n\x03set\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x03set\x12\x18\n\x06cancel\x18\x05 \x01(\x08H\x00R\x06cancel\x12\x13\n\x02id\x18\x06 \x01(\tH\x01R\x02id\x88\x01\x01B\x08\n\x06changeB\x05\n\x03_id"\xab\x01\n\x13ChangeAlarmResponse\x12\x18\n\x07changed\x18\x01 \x01(\x08R\x07changed\x12\x14\n\x05fired\x18\x02 \x01(\x08R\x05fired\x124\n\x08previous\x18\x03 \x01(\x0b2\x18.hedgerow.v1.AlarmStatusR\x08previous\x12.\n\x05alarm\x18\x04 \x01(\x0b2\x18.hedgerow.v1.AlarmStatusR\x05alarm"\x8d\x01\n\x11EraseActorRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n\x07callers\x18\x02 \x01(\tH\x00R\x07callers\x88\x01\x01\x12;\n\x0bvalid_until\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\n\n\x08_callers"\xb9\x01\n\x12EraseActorResponse\x12\x1b\n\thad_state\x18\x01 \x01(\x08R\x08hadState\x12\x16\n\x06alarms\x18\x02 \x01(\rR\x06alarms\x12\x10\n\x03ids\x18\x03 \x01(\rR\x03ids\x12&\n\x0cqueued_calls\x18\x04 \x01(\rH\x00R\x0bqueuedCalls\x88\x01\x01\x12\x19\n\x05found\x18\x05 \x01(\x08H\x01R\x05found\x88\x01\x01B\x0f\n\r_queued_callsB\x08\n\x06_found"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\xd1\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12<\n\tpaused_at\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampH\x00R\x08pausedAt\x88\x01\x01B\x0c\n\n_paused_atJ\x04\x08\x07\x10\x08R\rlegacy_holder"\xc9\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual\x12#\n\nsuperseded\x18\t \x01(\x08H\x00R\nsuperseded\x88\x01\x01B\r\n\x0b_superseded")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"D\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n\x02id\x18\x02 \x01(\tH\x00R\x02id\x88\x01\x01B\x05\n\x03_id"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"r\n\x10RepeatRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12.\n\x04time\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x13\n\x02id\x18\x03 \x01(\tH\x00R\x02id\x88\x01\x01B\x05\n\x03_id"=\n\x11RepeatRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"\x18\n\x16SharedSchedulesRequest"T\n\x17SharedSchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.SharedScheduleR\tschedules"@\n\x0eSharedSchedule\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n\x08clusters\x18\x02 \x03(\tR\x08clusters"*\n\x14PauseScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"P\n\x15PauseScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15ResumeScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"Q\n\x16ResumeScheduleResponse\x127\n\x08schedule\x18\x01 \x01(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\x08schedule"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x03\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01\x12*\n\x0eacquisition_id\x18\x0c \x01(\tH\x02R\racquisitionId\x88\x01\x01\x12+\n\x0fis_process_zone\x18\r \x01(\x08H\x03R\risProcessZone\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_idB\x11\n\x0f_acquisition_idB\x12\n\x10_is_process_zone"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy"P\n\x10AwaitRunsRequest\x12<\n\tschedules\x18\x01 \x03(\x0b2\x1e.hedgerow.v1.AcquireRunRequestR\tschedules"%\n\x11AwaitRunsResponse\x12\x10\n\x03due\x18\x01 \x03(\rR\x03due"k\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12 \n\town_timer\x18\x03 \x01(\x08H\x00R\x08ownTimer\x88\x01\x01B\x0c\n\n_own_timer"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"D\n\x10RenewRunsRequest\x120\n\x04runs\x18\x01 \x03(\x0b2\x1c.hedgerow.v1.RenewRunRequestR\x04runs"H\n\x11RenewRunsResponse\x123\n\x08renewals\x18\x01 \x03(\x0b2\x17.hedgerow.v1.RunRenewalR\x08renewals"\x84\x01\n\nRunRenewal\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut\x12\x12\n\x04lost\x18\x03 \x01(\x08R\x04lost\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\x9c\x01\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error\x12 \n\town_timer\x18\x05 \x01(\x08H\x00R\x08ownTimer\x88\x01\x01B\x0c\n\n_own_timer"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\x93\x05\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach\x12\x1b\n\x06handle\x18\x0c \x01(\tH\x00R\x06handle\x88\x01\x01\x12-\n\x10max_record_bytes\x18\r \x01(\rH\x01R\x0emaxRecordBytes\x88\x01\x01\x12$\n\x0bmemory_used\x18\x0e \x01(\x04H\x02R\nmemoryUsed\x88\x01\x01\x12 \n\tdisk_used\x18\x0f \x01(\x04H\x03R\x08diskUsed\x88\x01\x01B\t\n\x07_handleB\x13\n\x11_max_record_bytesB\x0e\n\x0c_memory_usedB\x0c\n\n_disk_used"i\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n\x08segments\x18\x03 \x01(\rH\x00R\x08segments\x88\x01\x01B\x0b\n\t_segments":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"X\n\x10SpillOpenRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits"C\n\x11SpillOpenResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"(\n\x10SpillFindRequest\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store"C\n\x11SpillFindResponse\x12.\n\x05store\x18\x01 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store"\x8c\x01\n\x12SpillAppendRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x16\n\x06writer\x18\x02 \x01(\x04R\x06writer\x12\x14\n\x05first\x18\x03 \x01(\x04R\x05first\x120\n\x07records\x18\x04 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records"-\n\x13SpillAppendResponse\x12\x16\n\x06writer\x18\x01 \x01(\x04R\x06writer"[\n\x11SpillFetchRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from\x12\x13\n\x02to\x18\x03 \x01(\x04H\x00R\x02to\x88\x01\x01B\x05\n\x03_to"V\n\x12SpillFetchResponse\x120\n\x07records\x18\x01 \x01(\x0b2\x16.hedgerow.v1.ByteBatchR\x07records\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to"*\n\x10SpillFreeRequest\x12\x16\n\x06handle\x18\x01 \x01(\tR\x06handle"\x13\n\x11SpillFreeResponse"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\x8b\x01\n\x12RenewClaimsRequest\x125\n\x05locks\x18\x01 \x03(\x0b2\x1f.hedgerow.v1.AcquireLockRequestR\x05locks\x12>\n\x07permits\x18\x02 \x03(\x0b2$.hedgerow.v1.AcquireSemaphoreRequestR\x07permits"\x93\x01\n\x13RenewClaimsResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1d\n\nsend_alone\x18\x02 \x03(\rR\tsendAlone\x12\x16\n\x06failed\x18\x03 \x03(\rR\x06failed\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\x9d\x02\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process\x12A\n\x0estate_handlers\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.StateHandlersR\rstateHandlers\x12,\n\x0fallows_unserved\x18\x03 \x01(\x08H\x00R\x0eallowsUnserved\x88\x01\x01\x12(\n\rknows_workers\x18\x04 \x01(\x08H\x01R\x0cknowsWorkers\x88\x01\x01\x12"\n\nwas_worker\x18\x05 \x01(\x08H\x02R\twasWorker\x88\x01\x01B\x12\n\x10_allows_unservedB\x10\n\x0e_knows_workersB\r\n\x0b_was_worker"F\n\rStateHandlers\x125\n\x08handlers\x18\x01 \x03(\x0b2\x19.hedgerow.v1.StateHandlerR\x08handlers"\xdf\x03\n\x0cStateHandler\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12#\n\rhandles_alarm\x18\x02 \x01(\x08R\x0chandlesAlarm\x12(\n\x10alarm_timeout_ms\x18\x03 \x01(\rR\x0ealarmTimeoutMs\x12\x1d\n\x07version\x18\x04 \x01(\rH\x00R\x07version\x88\x01\x01\x127\n\x15max_concurrent_alarms\x18\x05 \x01(\rH\x01R\x13maxConcurrentAlarms\x88\x01\x01\x12B\n\x0cnamed_alarms\x18\x06 \x01(\x0b2\x1f.hedgerow.v1.NamedAlarmHandlersR\x0bnamedAlarms\x12$\n\x0bmax_threads\x18\x07 \x01(\rH\x02R\nmaxThreads\x88\x01\x01\x122\n\x07methods\x18\x08 \x01(\x0b2\x18.hedgerow.v1.MethodNamesR\x07methods\x12<\n\nactivities\x18\t \x03(\x0b2\x1c.hedgerow.v1.ActivityHandlerR\nactivitiesB\n\n\x08_versionB\x18\n\x16_max_concurrent_alarmsB\x0e\n\x0c_max_threads"_\n\x0fActivityHandler\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08has_done\x18\x02 \x01(\x08R\x07hasDone\x12\x1d\n\nhas_failed\x18\x03 \x01(\x08R\thasFailed"#\n\x0bMethodNames\x12\x14\n\x05names\x18\x01 \x03(\tR\x05names"P\n\x12NamedAlarmHandlers\x12:\n\x08handlers\x18\x01 \x03(\x0b2\x1e.hedgerow.v1.NamedAlarmHandlerR\x08handlers"\x8a\x02\n\x11NamedAlarmHandler\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n\x08attempts\x18\x02 \x01(\rH\x00R\x08attempts\x88\x01\x01\x12)\n\x0efirst_pause_ms\x18\x03 \x01(\rH\x01R\x0cfirstPauseMs\x88\x01\x01\x12-\n\x10longest_pause_ms\x18\x04 \x01(\rH\x02R\x0elongestPauseMs\x88\x01\x01\x12"\n\ntimeout_ms\x18\x05 \x01(\rH\x03R\ttimeoutMs\x88\x01\x01B\x0b\n\t_attemptsB\x11\n\x0f_first_pause_msB\x13\n\x11_longest_pause_msB\r\n\x0b_timeout_ms"\xd6\x04\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes\x12"\n\nruns_steps\x18\t \x01(\x08H\x00R\trunsSteps\x88\x01\x01\x127\n\x15checks_state_versions\x18\n \x01(\x08H\x01R\x13checksStateVersions\x88\x01\x01\x12*\n\x0erelays_streams\x18\x0b \x01(\x08H\x02R\rrelaysStreams\x88\x01\x01\x12/\n\x11runs_named_alarms\x18\x0c \x01(\x08H\x03R\x0frunsNamedAlarms\x88\x01\x01\x12 \n\tis_worker\x18\r \x01(\x08H\x04R\x08isWorker\x88\x01\x01B\r\n\x0b_runs_stepsB\x18\n\x16_checks_state_versionsB\x11\n\x0f_relays_streamsB\x14\n\x12_runs_named_alarmsB\x0c\n\n_is_worker"\xb4\x03\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n\rtask_failures\x18\x06 \x01(\x0b2\x19.hedgerow.v1.TaskFailuresR\x0ctaskFailures\x12c\n\x10earlier_handlers\x18\x07 \x03(\x0b28.hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntryR\x0fearlierHandlers\x1aB\n\x14EarlierHandlersEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\rR\x05value:\x028\x01"\x82\x01\n\x0cTaskFailures\x12\x16\n\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n\x14leader_keeps_failing\x18\x04 \x01(\x08R\x12leaderKeepsFailing"\xdc\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x1f\n\x08unserved\x18\x06 \x01(\tH\x00R\x08unserved\x88\x01\x01\x12\x1a\n\x08canceled\x18\x07 \x03(\x04R\x08canceledB\x0b\n\t_unserved"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x85\x03\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey\x12+\n\x0fhas_leader_task\x18\x06 \x01(\x08H\x00R\rhasLeaderTask\x88\x01\x01\x12*\n\x0ehandles_stream\x18\x07 \x01(\x08H\x01R\rhandlesStream\x88\x01\x01\x12=\n\x18handles_stream_broadcast\x18\x08 \x01(\x08H\x02R\x16handlesStreamBroadcast\x88\x01\x01B\x12\n\x10_has_leader_taskB\x11\n\x0f_handles_streamB\x1b\n\x19_handles_stream_broadcast"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xf4\x03\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate\x12*\n\x04step\x18\x0e \x01(\x0b2\x16.hedgerow.v1.StepInputR\x04step\x124\n\x06stream\x18\x0f \x01(\x0b2\x1c.hedgerow.v1.DeliveredStreamR\x06stream\x12$\n\x0bowner_token\x18\x10 \x01(\tH\x00R\nownerToken\x88\x01\x01B\x0e\n\x0c_owner_token"\xc7\x01\n\x0fDeliveredStream\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12F\n\x08metadata\x18\x02 \x03(\x0b2*.hedgerow.v1.DeliveredStream.MetadataEntryR\x08metadata\x12\x1f\n\x0bbatch_bytes\x18\x03 \x01(\rR\nbatchBytes\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xa9\x03\n\tStepInput\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n\x05state\x18\x02 \x01(\tH\x00R\x05state\x88\x01\x01\x12\x19\n\x08is_alarm\x18\x03 \x01(\x08R\x07isAlarm\x129\n\nalarm_time\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\talarmTime\x12\x1c\n\x07time_ms\x18\x05 \x01(\x01H\x01R\x06timeMs\x88\x01\x01\x12"\n\nalarm_name\x18\x06 \x01(\tH\x02R\talarmName\x88\x01\x01\x12?\n\x0cnamed_alarms\x18\x07 \x01(\x0b2\x1c.hedgerow.v1.NamedAlarmTimesR\x0bnamedAlarms\x12 \n\tis_queued\x18\x08 \x01(\x08H\x03R\x08isQueued\x88\x01\x01\x12;\n\x0cactivity_end\x18\t \x01(\x0b2\x18.hedgerow.v1.ActivityEndR\x0bactivityEndB\x08\n\x06_stateB\n\n\x08_time_msB\r\n\x0b_alarm_nameB\x0c\n\n_is_queued"\xa6\x01\n\x0bActivityEnd\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n\x05input\x18\x03 \x01(\tR\x05input\x12\x18\n\x06result\x18\x04 \x01(\tH\x00R\x06result\x128\n\x07failure\x18\x05 \x01(\x0b2\x1c.hedgerow.v1.ActivityFailureH\x00R\x07failureB\t\n\x07outcome"\x90\x01\n\x0fActivityFailure\x12\x16\n\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x12\x12\n\x04code\x18\x03 \x01(\tR\x04code\x12\x1b\n\thas_begun\x18\x04 \x01(\x08R\x08hasBegun\x12\x1a\n\x08attempts\x18\x05 \x01(\rR\x08attempts"D\n\x0fNamedAlarmTimes\x121\n\x05times\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.NamedAlarmTimeR\x05times"9\n\x0eNamedAlarmTime\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x13\n\x05at_ms\x18\x02 \x01(\x01R\x04atMs"\x95\x03\n\nStepChange\x12\x19\n\x05state\x18\x01 \x01(\tH\x00R\x05state\x88\x01\x01\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x01R\talarmInMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x03 \x01(\x08R\x0bcancelAlarm\x12\x16\n\x06delete\x18\x04 \x01(\x08R\x06delete\x12#\n\x0balarm_at_ms\x18\x05 \x01(\x01H\x02R\talarmAtMs\x88\x01\x01\x12A\n\x0cnamed_alarms\x18\x06 \x01(\x0b2\x1e.hedgerow.v1.NamedAlarmChangesR\x0bnamedAlarms\x12I\n\x12started_activities\x18\x07 \x03(\x0b2\x1a.hedgerow.v1.ActivityStartR\x11startedActivities\x12/\n\x13canceled_activities\x18\x08 \x03(\tR\x12canceledActivitiesB\x08\n\x06_stateB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"I\n\rActivityStart\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n\x05input\x18\x03 \x01(\tR\x05input"L\n\x11NamedAlarmChanges\x127\n\x07changes\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.NamedAlarmChangeR\x07changes"\xb3\x01\n\x10NamedAlarmChange\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12#\n\x0balarm_in_ms\x18\x02 \x01(\x01H\x00R\talarmInMs\x88\x01\x01\x12#\n\x0balarm_at_ms\x18\x03 \x01(\x01H\x01R\talarmAtMs\x88\x01\x01\x12!\n\x0ccancel_alarm\x18\x04 \x01(\x08R\x0bcancelAlarmB\x0e\n\x0c_alarm_in_msB\x0e\n\x0c_alarm_at_ms"3\n\tRejection\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n\x04text\x18\x02 \x01(\tR\x04text"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\xad\x03\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refused\x124\n\trejection\x18\x05 \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12/\n\x06change\x18\x06 \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x06change\x12"\n\nhas_exited\x18\x07 \x01(\x08H\x01R\thasExited\x88\x01\x01\x12,\n\x0fwas_interrupted\x18\x08 \x01(\x08H\x02R\x0ewasInterrupted\x88\x01\x01\x12M\n\x16change_with_activities\x18\t \x01(\x0b2\x17.hedgerow.v1.StepChangeR\x14changeWithActivitiesB\x08\n\x06resultB\r\n\x0b_has_exitedB\x12\n\x10_was_interrupted"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x89\x03\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03key\x124\n\trejection\x18\t \x01(\x0b2\x16.hedgerow.v1.RejectionR\trejection\x12\x1b\n\x06reason\x18\n \x01(\tH\x01R\x06reason\x88\x01\x01\x12-\n\x05facts\x18\x0b \x01(\x0b2\x17.hedgerow.v1.ErrorFactsR\x05factsB\n\n\x08_currentB\t\n\x07_reason"\x87\x01\n\nErrorFacts\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x10\n\x03why\x18\x02 \x01(\tR\x03why\x12\x14\n\x05limit\x18\x03 \x01(\tR\x05limit\x12\x14\n\x05value\x18\x04 \x01(\tR\x05value\x12#\n\rforeign_parts\x18\x05 \x03(\tR\x0cforeignParts"R\n\x17CountQueuedCallsRequest\x12&\n\x0cask_problems\x18\x01 \x01(\x08H\x00R\x0baskProblems\x88\x01\x01B\x0f\n\r_ask_problems"\xf1\x01\n\x18CountQueuedCallsResponse\x12\x1b\n\thas_inbox\x18\x01 \x01(\x08R\x08hasInbox\x129\n\x08prefixes\x18\x02 \x03(\x0b2\x1d.hedgerow.v1.QueuedCallCountsR\x08prefixes\x129\n\x08unserved\x18\x03 \x01(\x0b2\x1d.hedgerow.v1.QueuedCallCountsR\x08unserved\x128\n\x05setup\x18\x04 \x01(\x0b2\x1d.hedgerow.v1.InboxSetupReportH\x00R\x05setup\x88\x01\x01B\x08\n\x06_setup"I\n\x10InboxSetupReport\x125\n\x08problems\x18\x01 \x03(\x0b2\x19.hedgerow.v1.InboxProblemR\x08problems"Y\n\x0cInboxProblem\x12\x18\n\x07problem\x18\x01 \x01(\tR\x07problem\x12\x10\n\x03fix\x18\x02 \x01(\tR\x03fix\x12\x1d\n\nis_warning\x18\x03 \x01(\x08R\tisWarning"\xf6\x01\n\x10QueuedCallCounts\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n\x07waiting\x18\x02 \x01(\rR\x07waiting\x12\x18\n\x07stopped\x18\x03 \x01(\rR\x07stopped\x12\x1a\n\x08rejected\x18\x04 \x01(\rR\x08rejected\x12%\n\x0eoldest_seconds\x18\x05 \x01(\x01R\roldestSeconds\x12\x1d\n\noldest_key\x18\x06 \x01(\tR\toldestKey\x12\x1c\n\testimated\x18\x07 \x01(\x08R\testimated\x12\x16\n\x06failed\x18\x08 \x01(\rR\x06failed"\x8a\x01\n\x16ListQueuedCallsRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x1a\n\x08troubled\x18\x03 \x01(\x08R\x08troubled\x12\x14\n\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n\x05limit\x18\x05 \x01(\rR\x05limit"b\n\x17ListQueuedCallsResponse\x123\n\x05calls\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.QueuedCallStatusR\x05calls\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"\xca\x01\n\x10QueuedCallStatus\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n\x07message\x18\x03 \x01(\tR\x07message\x12\x14\n\x05phase\x18\x04 \x01(\tR\x05phase\x122\n\x06queued\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06queued\x12\x1a\n\x08attempts\x18\x06 \x01(\rR\x08attempts\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error"\x94\x01\n\x17RetryQueuedCallsRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n\x06prefix\x18\x03 \x01(\tR\x06prefix\x12\x14\n\x05after\x18\x04 \x01(\tR\x05after\x12\x1d\n\x07partial\x18\x05 \x01(\x08H\x00R\x07partial\x88\x01\x01B\n\n\x08_partial"H\n\x18RetryQueuedCallsResponse\x12\x18\n\x07retried\x18\x01 \x01(\rR\x07retried\x12\x12\n\x04next\x18\x02 \x01(\tR\x04next"h\n\x18ImportQueuedCallsRequest\x123\n\x05calls\x18\x01 \x03(\x0b2\x1d.hedgerow.v1.QueuedCallStatusR\x05calls\x12\x17\n\x07dry_run\x18\x02 \x01(\x08R\x06dryRun"4\n\x19ImportQueuedCallsResponse\x12\x17\n\x07new_ids\x18\x01 \x03(\tR\x06newIds"\xbb\x01\n\x19DiscardQueuedCallsRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n\x03all\x18\x03 \x01(\x08R\x03all\x12\x1b\n\x06prefix\x18\x04 \x01(\tH\x00R\x06prefix\x88\x01\x01\x127\n\x06chosen\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.QueuedCallIdsH\x01R\x06chosen\x88\x01\x01B\t\n\x07_prefixB\t\n\x07_chosen"!\n\rQueuedCallIds\x12\x10\n\x03ids\x18\x01 \x03(\tR\x03ids":\n\x1aDiscardQueuedCallsResponse\x12\x1c\n\tdiscarded\x18\x01 \x01(\rR\tdiscarded"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*p\n\nAlarmPhase\x12\x1b\n\x17ALARM_PHASE_UNSPECIFIED\x10\x00\x12\x17\n\x13ALARM_PHASE_PENDING\x10\x01\x12\x14\n\x10ALARM_PHASE_LATE\x10\x02\x12\x16\n\x12ALARM_PHASE_FAILED\x10\x03*\x85\x01\n\x0eActivityAction\x12\x1f\n\x1bACTIVITY_ACTION_UNSPECIFIED\x10\x00\x12\x19\n\x15ACTIVITY_ACTION_RETRY\x10\x01\x12\x1a\n\x16ACTIVITY_ACTION_CANCEL\x10\x02\x12\x1b\n\x17ACTIVITY_ACTION_DISCARD\x10\x03*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xcb+\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12\\\n\x0fSendToOwnerOnce\x12#.hedgerow.v1.SendToOwnerOnceRequest\x1a$.hedgerow.v1.SendToOwnerOnceResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12M\n\nOpenStream\x12\x1e.hedgerow.v1.OpenStreamRequest\x1a\x1f.hedgerow.v1.OpenStreamResponse\x12P\n\x0bWriteStream\x12\x1f.hedgerow.v1.WriteStreamRequest\x1a .hedgerow.v1.WriteStreamResponse\x12M\n\nReadStream\x12\x1e.hedgerow.v1.ReadStreamRequest\x1a\x1f.hedgerow.v1.ReadStreamResponse\x12S\n\x0cAwaitStreams\x12 .hedgerow.v1.AwaitStreamsRequest\x1a!.hedgerow.v1.AwaitStreamsResponse\x12P\n\x0bCloseStream\x12\x1f.hedgerow.v1.CloseStreamRequest\x1a .hedgerow.v1.CloseStreamResponse\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12D\n\x07Publish\x12\x1b.hedgerow.v1.PublishRequest\x1a\x1c.hedgerow.v1.PublishResponse\x12L\n\tSubscribe\x12\x1d.hedgerow.v1.SubscribeRequest\x1a\x1e.hedgerow.v1.SubscribeResponse0\x01\x12L\n\tWatchFeed\x12\x1d.hedgerow.v1.WatchFeedRequest\x1a\x1e.hedgerow.v1.WatchFeedResponse0\x01\x12M\n\nChangeFeed\x12\x1e.hedgerow.v1.ChangeFeedRequest\x1a\x1f.hedgerow.v1.ChangeFeedResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12V\n\rStatePrefixes\x12!.hedgerow.v1.StatePrefixesRequest\x1a".hedgerow.v1.StatePrefixesResponse\x12Y\n\x0eAddStatePrefix\x12".hedgerow.v1.AddStatePrefixRequest\x1a#.hedgerow.v1.AddStatePrefixResponse\x12b\n\x11RemoveStatePrefix\x12%.hedgerow.v1.RemoveStatePrefixRequest\x1a&.hedgerow.v1.RemoveStatePrefixResponse\x12P\n\x0bAlarmCounts\x12\x1f.hedgerow.v1.AlarmCountsRequest\x1a .hedgerow.v1.AlarmCountsResponse\x12A\n\x06Alarms\x12\x1a.hedgerow.v1.AlarmsRequest\x1a\x1b.hedgerow.v1.AlarmsResponse\x12P\n\x0bRetryAlarms\x12\x1f.hedgerow.v1.RetryAlarmsRequest\x1a .hedgerow.v1.RetryAlarmsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a".hedgerow.v1.PauseScheduleResponse\x12Y\n\x0eResumeSchedule\x12".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12J\n\tSpillOpen\x12\x1d.hedgerow.v1.SpillOpenRequest\x1a\x1e.hedgerow.v1.SpillOpenResponse\x12J\n\tSpillFind\x12\x1d.hedgerow.v1.SpillFindRequest\x1a\x1e.hedgerow.v1.SpillFindResponse\x12P\n\x0bSpillAppend\x12\x1f.hedgerow.v1.SpillAppendRequest\x1a .hedgerow.v1.SpillAppendResponse\x12M\n\nSpillFetch\x12\x1e.hedgerow.v1.SpillFetchRequest\x1a\x1f.hedgerow.v1.SpillFetchResponse\x12J\n\tSpillFree\x12\x1d.hedgerow.v1.SpillFreeRequest\x1a\x1e.hedgerow.v1.SpillFreeResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponse2\xa4\x01\n\nRunService\x12J\n\tAwaitRuns\x12\x1d.hedgerow.v1.AwaitRunsRequest\x1a\x1e.hedgerow.v1.AwaitRunsResponse\x12J\n\tRenewRuns\x12\x1d.hedgerow.v1.RenewRunsRequest\x1a\x1e.hedgerow.v1.RenewRunsResponse2\xbb\x01\n\x0fScheduleService\x12J\n\tRepeatRun\x12\x1d.hedgerow.v1.RepeatRunRequest\x1a\x1e.hedgerow.v1.RepeatRunResponse\x12\\\n\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xf9\x04\n\x0cActorService\x12G\n\x08GetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12_\n\x10ListRunningSteps\x12$.hedgerow.v1.ListRunningStepsRequest\x1a%.hedgerow.v1.ListRunningStepsResponse\x12P\n\x0bChangeAlarm\x12\x1f.hedgerow.v1.ChangeAlarmRequest\x1a .hedgerow.v1.ChangeAlarmResponse\x12M\n\nEraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse\x12b\n\x11AcquireActivities\x12%.hedgerow.v1.AcquireActivitiesRequest\x1a&.hedgerow.v1.AcquireActivitiesResponse\x12_\n\x10FinishActivities\x12$.hedgerow.v1.FinishActivitiesRequest\x1a%.hedgerow.v1.FinishActivitiesResponse\x12Y\n\x0eChangeActivity\x12".hedgerow.v1.ChangeActivityRequest\x1a#.hedgerow.v1.ChangeActivityResponse2\xf9\x03\n\x0cInboxService\x12_\n\x10CountQueuedCalls\x12$.hedgerow.v1.CountQueuedCallsRequest\x1a%.hedgerow.v1.CountQueuedCallsResponse\x12\\\n\x0fListQueuedCalls\x12#.hedgerow.v1.ListQueuedCallsRequest\x1a$.hedgerow.v1.ListQueuedCallsResponse\x12_\n\x10RetryQueuedCalls\x12$.hedgerow.v1.RetryQueuedCallsRequest\x1a%.hedgerow.v1.RetryQueuedCallsResponse\x12e\n\x12DiscardQueuedCalls\x12&.hedgerow.v1.DiscardQueuedCallsRequest\x1a\'.hedgerow.v1.DiscardQueuedCallsResponse\x12b\n\x11ImportQueuedCalls\x12%.hedgerow.v1.ImportQueuedCallsRequest\x1a&.hedgerow.v1.ImportQueuedCallsResponseb\x06proto3',
     [
         duration_pb.desc(),
         timestamp_pb.desc(),
@@ -12068,6 +12901,16 @@ _DESC = file_desc(
         "SkippedKeys": SkippedKeys,
         "GetActorRequest": GetActorRequest,
         "GetActorResponse": GetActorResponse,
+        "ActivityStatus": ActivityStatus,
+        "ChangeActivityRequest": ChangeActivityRequest,
+        "ChangeActivityResponse": ChangeActivityResponse,
+        "AcquireActivitiesRequest": AcquireActivitiesRequest,
+        "ActivityOffer": ActivityOffer,
+        "AcquireActivitiesResponse": AcquireActivitiesResponse,
+        "ActivityAttempt": ActivityAttempt,
+        "FinishActivitiesRequest": FinishActivitiesRequest,
+        "FinishedAttempt": FinishedAttempt,
+        "FinishActivitiesResponse": FinishActivitiesResponse,
         "RunningStep": RunningStep,
         "UnreportedNode": UnreportedNode,
         "ListRunningStepsRequest": ListRunningStepsRequest,
@@ -12144,6 +12987,7 @@ _DESC = file_desc(
         "AttachRequest": AttachRequest,
         "StateHandlers": StateHandlers,
         "StateHandler": StateHandler,
+        "ActivityHandler": ActivityHandler,
         "MethodNames": MethodNames,
         "NamedAlarmHandlers": NamedAlarmHandlers,
         "NamedAlarmHandler": NamedAlarmHandler,
@@ -12158,9 +13002,12 @@ _DESC = file_desc(
         "Delivery": Delivery,
         "DeliveredStream": DeliveredStream,
         "StepInput": StepInput,
+        "ActivityEnd": ActivityEnd,
+        "ActivityFailure": ActivityFailure,
         "NamedAlarmTimes": NamedAlarmTimes,
         "NamedAlarmTime": NamedAlarmTime,
         "StepChange": StepChange,
+        "ActivityStart": ActivityStart,
         "NamedAlarmChanges": NamedAlarmChanges,
         "NamedAlarmChange": NamedAlarmChange,
         "Rejection": Rejection,
@@ -12190,6 +13037,7 @@ _DESC = file_desc(
         "DiscardQueuedCallsResponse": DiscardQueuedCallsResponse,
         "LostRecords": LostRecords,
         "AlarmPhase": AlarmPhase,
+        "ActivityAction": ActivityAction,
         "DeliveryKind": DeliveryKind,
     },
 )

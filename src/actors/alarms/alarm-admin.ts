@@ -8,8 +8,8 @@ import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
 import type { LogStore } from "../../store/ports.ts";
 import type { ActorAdmin } from "../admin/actor-admin.ts";
 import { wallMsOf } from "../admin/alarm-edits.ts";
-import { ALARM_ROWS, formatNamedAlarms, retriedAlarm } from "./stored-alarm.ts";
-import { type AlarmRow, readAllAlarmRows, writeInBatches } from "./alarm-rows.ts";
+import { retriedAlarm } from "./stored-alarm.ts";
+import { type AlarmRow, formatAlarmRow, readAllAlarmRows, writeInBatches } from "./alarm-rows.ts";
 import { type AlarmPhaseName, isOverdue, type ListedAlarm, listedAlarmOf } from "./listed-alarm.ts";
 
 const PAGE_LIMIT = { default: 100, max: 1_000 } as const;
@@ -208,11 +208,9 @@ export class AlarmAdmin {
     operation: Operation,
   ): Promise<number> {
     const wanted = this.#retriedRows(rows.filter((row) => open.has(rowKeyOf(row))));
-    const written = await writeInBatches(wanted, ({ root, key, version, alarms }) => {
-      const value =
-        root === ALARM_ROWS ? JSON.stringify(alarms[0]?.[1]) : formatNamedAlarms(new Map(alarms));
-      const options = { ifVersion: version, ...operation.limits() };
-      return this.options.log.writer.put(root + key, value, options);
+    const written = await writeInBatches(wanted, (row) => {
+      const options = { ifVersion: row.version, ...operation.limits() };
+      return this.options.log.writer.put(rowKeyOf(row), formatAlarmRow(row), options);
     });
     open.clear();
     for (const row of wanted) open.add(rowKeyOf(row));

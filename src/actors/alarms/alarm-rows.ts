@@ -7,9 +7,11 @@ import { PAGE_SIZE } from "../../keys/read/page.ts";
 import { ALARM_ROOTS, type AlarmRoot } from "../../keys/read/prefix-rules.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { LogStore } from "../../store/ports.ts";
+import { isMarkerName, markerOf, withMarker } from "../activities/activity-marker.ts";
 import { PLAIN_ALARM } from "./key-alarms.ts";
 import {
   ALARM_ROWS,
+  formatNamedAlarms,
   NAMED_ALARM_ROWS,
   parseAlarm,
   parseNamedAlarms,
@@ -29,8 +31,12 @@ export interface AlarmRow {
   readonly key: string;
   readonly version: string;
   readonly timestamp: number;
-  /** The row's alarms with their names. The list is empty if the version is a tombstone. */
+  /** The row's alarms with their names. The list is empty for a tombstone, and for a row with only a marker. */
   readonly alarms: readonly (readonly [name: string, alarm: StoredAlarm])[];
+  /** The life in the row's marker of activities; null if it has no marker. */
+  readonly life: string | null;
+  /** The count in that marker, or 0. */
+  readonly activityCount: number;
 }
 
 export interface AlarmRowPage {
@@ -41,12 +47,29 @@ export interface AlarmRowPage {
 
 export function alarmRowOf({ key, version, timestamp, value, deleted }: LogEntry): AlarmRow {
   const root = key.startsWith(ALARM_ROWS) ? ALARM_ROWS : NAMED_ALARM_ROWS;
-  const alarms = deleted === true ? [] : alarmsOf(root, value);
-  return { root, key: key.slice(root.length), version, timestamp, alarms };
+  const content = deleted === true ? NO_CONTENT : contentOf(root, value);
+  return { root, key: key.slice(root.length), version, timestamp, ...content };
 }
 
-function alarmsOf(root: AlarmRoot, value: string): AlarmRow["alarms"] {
-  return root === ALARM_ROWS ? [[PLAIN_ALARM, parseAlarm(value)]] : [...parseNamedAlarms(value)];
+/** Whether the row has neither an alarm nor a marker. */
+export function isEmptyRow({ alarms, life }: AlarmRow): boolean {
+  return alarms.length === 0 && life === null;
+}
+
+/** The stored value of a row that is not empty. */
+export function formatAlarmRow({ root, alarms, life, activityCount: count }: AlarmRow): string {
+  if (root === ALARM_ROWS) return JSON.stringify(alarms[0]?.[1]);
+  return formatNamedAlarms(withMarker(new Map(alarms), { life: life ?? "", count }) ?? new Map());
+}
+
+type RowContent = Pick<AlarmRow, "alarms" | "life" | "activityCount">;
+const NO_CONTENT: RowContent = { alarms: [], life: null, activityCount: 0 };
+
+function contentOf(root: AlarmRoot, value: string): RowContent {
+  if (root === ALARM_ROWS) return { ...NO_CONTENT, alarms: [[PLAIN_ALARM, parseAlarm(value)]] };
+  const named = parseNamedAlarms(value);
+  const { life = null, count = 0 } = markerOf(named) ?? {};
+  return { alarms: [...named].filter(([name]) => !isMarkerName(name)), life, activityCount: count };
 }
 
 /**

@@ -6,7 +6,7 @@ import type { AlarmRoot } from "../../keys/read/prefix-rules.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { LogStore, VersionHead } from "../../store/ports.ts";
-import { type AlarmRow, readAlarmRows, writeInBatches } from "./alarm-rows.ts";
+import { type AlarmRow, isEmptyRow, readAlarmRows, writeInBatches } from "./alarm-rows.ts";
 import type { AlarmWarner } from "./alarm-warner.ts";
 
 /**
@@ -60,7 +60,7 @@ async function findStateless(
   { store, signal }: AlarmSweepOptions,
   rows: readonly AlarmRow[],
 ): Promise<AlarmRow[]> {
-  const alarms = rows.filter((row) => row.alarms.length > 0);
+  const alarms = rows.filter((row) => !isEmptyRow(row));
   if (alarms.length === 0) return [];
   const keys = alarms.map(({ key }) => key);
   const { newest, time } = await store.lookUp({ keys, ids: [], locks: [] }, { signal });

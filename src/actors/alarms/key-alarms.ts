@@ -1,5 +1,6 @@
 // Finds and changes a key's alarms by name. They are stored in two rows: one has the alarm without a name, and the
-// other has all named alarms.
+// other has all named alarms. The marker of activities in that row is no alarm, and each change keeps it.
+import { isMarkerName } from "../activities/activity-marker.ts";
 import type { StoredAlarm } from "./stored-alarm.ts";
 import type { KeyChange, KeyRows, StoredKey } from "../steps/stored-keys.ts";
 
@@ -13,12 +14,13 @@ export interface PendingAlarm {
 }
 
 export function alarmOf({ alarm, named }: KeyRows, name: string): StoredAlarm | null {
-  return name === PLAIN_ALARM ? alarm.value : (named?.value?.get(name) ?? null);
+  if (name === PLAIN_ALARM) return alarm.value;
+  return isMarkerName(name) ? null : (named?.value?.get(name) ?? null);
 }
 
 /** All of the key's alarms, also the failed ones. */
 export function alarmsOf({ alarm, named }: KeyRows): [name: string, alarm: StoredAlarm][] {
-  const alarms = [...(named?.value ?? [])];
+  const alarms = [...(named?.value ?? [])].filter(([name]) => !isMarkerName(name));
   return alarm.value === null ? alarms : [[PLAIN_ALARM, alarm.value], ...alarms];
 }
 
@@ -35,7 +37,7 @@ export function pendingAlarmsOf({ alarm: { value: plain }, named }: StoredKey): 
     plain?.at === undefined ? [] : [{ name: PLAIN_ALARM, at: plain.at, alarm: plain }];
   if (!named?.value) return pending;
   for (const [name, alarm] of named.value)
-    if (alarm.at !== undefined) pending.push({ name, at: alarm.at, alarm });
+    if (alarm.at !== undefined && !isMarkerName(name)) pending.push({ name, at: alarm.at, alarm });
   return pending.sort((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
 }
 

@@ -6,7 +6,7 @@ import { sleepWithBackoff } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { LogStore } from "../../store/ports.ts";
 import { NAMED_ALARM_ROWS } from "./stored-alarm.ts";
-import { readAlarmRows } from "./alarm-rows.ts";
+import { isEmptyRow, readAlarmRows } from "./alarm-rows.ts";
 import type { AlarmWarner } from "./alarm-warner.ts";
 
 /** Pauses in milliseconds after a failed read. */
@@ -77,7 +77,7 @@ export class NamedAlarmFinder {
   async #read(): Promise<boolean> {
     const { store, prefix, signal } = this.options;
     const { rows, next } = await readAlarmRows(store, NAMED_ALARM_ROWS, prefix, null, { signal });
-    this.isNameless = next === null && rows.every(({ alarms }) => alarms.length === 0);
+    this.isNameless = next === null && rows.every(isEmptyRow);
     return !this.isNameless;
   }
 }

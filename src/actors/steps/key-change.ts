@@ -8,6 +8,7 @@ import { isDeepAlready, isTooDeep, TOO_DEEP } from "../../portable/values/json-d
 import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
 import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import { OMITTED_VALUE } from "../../store/small-values.ts";
+import { isMarkerName } from "../activities/activity-marker.ts";
 import { causeOf, type NamedAlarms, type StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
@@ -146,7 +147,8 @@ function namedProblemOf(
   const seen = new Set<string>();
   for (const change of namedAlarms) {
     const alarm = `the alarm ${JSON.stringify(change.name.slice(0, 80))}`;
-    if (stored.named === undefined || (setsAlarm(change) && !declared?.has(change.name)))
+    const isKnown = setsAlarm(change) ? declared?.has(change.name) : !isMarkerName(change.name);
+    if (stored.named === undefined || !isKnown)
       return `changes ${alarm}, which its handler does not declare: correct the name, or declare it`;
     if (seen.has(change.name)) return `changes ${alarm} twice: give one change`;
     seen.add(change.name);

@@ -15,6 +15,7 @@ import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
 import type { RestoreHold } from "../../store/restore-hold.ts";
+import type { ActivityName } from "../activities/stored-activity.ts";
 import { OwnedActors } from "../admin/owned-actors.ts";
 import { AlarmAttempts, type RingResult } from "../alarms/attempts/alarm-attempts.ts";
 import { AlarmSlots } from "../alarms/attempts/alarm-slots.ts";
@@ -183,6 +184,17 @@ export class KeySteps {
   /** Like `ring` with `force`, for the alarm with this name. Only nodes that are started for tests use it. */
   ringNamed(key: string, name: string): Promise<RingResult> {
     return this.#ring(key, { knownTimestamp: 0, force: true, name });
+  }
+
+  /**
+   * Takes the key's turn, and makes one attempt of the activity's `done` or `failed`. `isFresh`: its outcome has just been
+   * stored. Throws `moved` if this node does not own the key, and the errors of the store.
+   */
+  async endActivity(
+    _name: ActivityName,
+    _options: { readonly isFresh: boolean },
+  ): Promise<"ended" | "waits"> {
+    return "waits";
   }
 
   /** Whether the service declares named alarms for this prefix. */

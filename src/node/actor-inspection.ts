@@ -18,7 +18,7 @@ import {
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Core } from "./core.ts";
 
-type Parts = Pick<Core, "actors" | "alarms" | "inboxAdmin" | "runningSteps">;
+type Parts = Pick<Core, "activityAdmin" | "actors" | "alarms" | "inboxAdmin" | "runningSteps">;
 
 export async function inspectActor(
   parts: Parts,
@@ -26,17 +26,20 @@ export async function inspectActor(
   call: CallOptions,
 ): Promise<ActorInfo> {
   const query = create(ListQueuedCallsRequestSchema, { key, limit: MAX_INSPECTED_CALLS });
-  const [{ state, alarmRows, owner }, { steps, unreported }, queued] = await Promise.all([
-    parts.actors.get(key, call),
-    parts.runningSteps.ofKeys([key], SEES_ALL, call),
-    parts.inboxAdmin.list(query, call),
-  ]);
+  const [{ state, alarmRows, owner }, { steps, unreported }, queued, activities] =
+    await Promise.all([
+      parts.actors.get(key, call),
+      parts.runningSteps.ofKeys([key], SEES_ALL, call),
+      parts.inboxAdmin.list(query, call),
+      parts.activityAdmin.ofActor(key, SEES_ALL, call),
+    ]);
   const actor = create(GetActorResponseSchema, {
     state: state === null ? undefined : { value: state.value },
     alarms: alarmsToWire((await parts.alarms?.admin.describe(alarmRows)) ?? [], steps),
     owner: owner ?? "",
     running: steps,
     unreported,
+    activities,
   });
   return actorInfoOf(key, actor, create(ListQueuedCallsResponseSchema, queued));
 }

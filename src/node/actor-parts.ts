@@ -4,6 +4,7 @@ import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type Family, metrics } from "../observe/families.ts";
 import type { TraceCall } from "../observe/trace-context.ts";
 import type { Owners } from "../owners/owners.ts";
+import { ActivityAdmin } from "../actors/activities/admin/activity-admin.ts";
 import { ActorAdmin } from "../actors/admin/actor-admin.ts";
 import { ClusterSteps } from "../actors/admin/cluster-steps.ts";
 import { NodeSteps, type NodeStepsOptions } from "../actors/admin/node-steps.ts";
@@ -23,6 +24,8 @@ export interface ActorParts {
   readonly keySteps: KeySteps | null;
   /** null without a log table. */
   readonly actors: ActorAdmin | null;
+  /** null without a log table. */
+  readonly activityAdmin: ActivityAdmin | null;
   /** null without a log table. */
   readonly alarms: Alarms | null;
   /** null unless keys have owners, and the store has queued calls. */
@@ -74,6 +77,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     keySteps,
     actors,
     alarms,
+    activityAdmin: store?.log ? new ActivityAdmin({ ...access, log, store: store.log }) : null,
     runningSteps,
     ...inboxParts,
     metrics: () => [

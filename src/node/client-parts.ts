@@ -8,6 +8,7 @@ import type { SpillCalls } from "./spill/spill-calls.ts";
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
+  | "activityAdmin"
   | "actors"
   | "alarms"
   | "announceStop"

@@ -266,6 +266,15 @@ const (
 	// ActorServiceChangeActivityProcedure is the fully-qualified name of the ActorService's
 	// ChangeActivity RPC.
 	ActorServiceChangeActivityProcedure = "/hedgerow.v1.ActorService/ChangeActivity"
+	// ActorServiceCountActivitiesProcedure is the fully-qualified name of the ActorService's
+	// CountActivities RPC.
+	ActorServiceCountActivitiesProcedure = "/hedgerow.v1.ActorService/CountActivities"
+	// ActorServiceListActivitiesProcedure is the fully-qualified name of the ActorService's
+	// ListActivities RPC.
+	ActorServiceListActivitiesProcedure = "/hedgerow.v1.ActorService/ListActivities"
+	// ActorServiceRetryActivitiesProcedure is the fully-qualified name of the ActorService's
+	// RetryActivities RPC.
+	ActorServiceRetryActivitiesProcedure = "/hedgerow.v1.ActorService/RetryActivities"
 	// InboxServiceCountQueuedCallsProcedure is the fully-qualified name of the InboxService's
 	// CountQueuedCalls RPC.
 	InboxServiceCountQueuedCallsProcedure = "/hedgerow.v1.InboxService/CountQueuedCalls"
@@ -3269,6 +3278,14 @@ type ActorServiceClient interface {
 	//
 	// - `not_found`: the actor has no such activity (reason `no_activity`).
 	ChangeActivity(context.Context, *ChangeActivityRequest) (*ChangeActivityResponse, error)
+	// Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+	CountActivities(context.Context, *CountActivitiesRequest) (*CountActivitiesResponse, error)
+	// Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+	// prefix. Since 0.12.0.
+	ListActivities(context.Context, *ListActivitiesRequest) (*ListActivitiesResponse, error)
+	// Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+	// `rw` for the prefix. Since 0.12.0.
+	RetryActivities(context.Context, *RetryActivitiesRequest) (*RetryActivitiesResponse, error)
 }
 
 // NewActorServiceClient constructs a client for the hedgerow.v1.ActorService service. By default,
@@ -3324,6 +3341,24 @@ func NewActorServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(actorServiceMethods.ByName("ChangeActivity")),
 			connect.WithClientOptions(opts...),
 		),
+		countActivities: connect.NewClient[CountActivitiesRequest, CountActivitiesResponse](
+			httpClient,
+			baseURL+ActorServiceCountActivitiesProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("CountActivities")),
+			connect.WithClientOptions(opts...),
+		),
+		listActivities: connect.NewClient[ListActivitiesRequest, ListActivitiesResponse](
+			httpClient,
+			baseURL+ActorServiceListActivitiesProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("ListActivities")),
+			connect.WithClientOptions(opts...),
+		),
+		retryActivities: connect.NewClient[RetryActivitiesRequest, RetryActivitiesResponse](
+			httpClient,
+			baseURL+ActorServiceRetryActivitiesProcedure,
+			connect.WithSchema(actorServiceMethods.ByName("RetryActivities")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -3336,6 +3371,9 @@ type actorServiceClient struct {
 	acquireActivities *connect.Client[AcquireActivitiesRequest, AcquireActivitiesResponse]
 	finishActivities  *connect.Client[FinishActivitiesRequest, FinishActivitiesResponse]
 	changeActivity    *connect.Client[ChangeActivityRequest, ChangeActivityResponse]
+	countActivities   *connect.Client[CountActivitiesRequest, CountActivitiesResponse]
+	listActivities    *connect.Client[ListActivitiesRequest, ListActivitiesResponse]
+	retryActivities   *connect.Client[RetryActivitiesRequest, RetryActivitiesResponse]
 }
 
 // GetActor calls hedgerow.v1.ActorService.GetActor.
@@ -3401,6 +3439,33 @@ func (c *actorServiceClient) ChangeActivity(ctx context.Context, req *ChangeActi
 	return nil, err
 }
 
+// CountActivities calls hedgerow.v1.ActorService.CountActivities.
+func (c *actorServiceClient) CountActivities(ctx context.Context, req *CountActivitiesRequest) (*CountActivitiesResponse, error) {
+	response, err := c.countActivities.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ListActivities calls hedgerow.v1.ActorService.ListActivities.
+func (c *actorServiceClient) ListActivities(ctx context.Context, req *ListActivitiesRequest) (*ListActivitiesResponse, error) {
+	response, err := c.listActivities.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RetryActivities calls hedgerow.v1.ActorService.RetryActivities.
+func (c *actorServiceClient) RetryActivities(ctx context.Context, req *RetryActivitiesRequest) (*RetryActivitiesResponse, error) {
+	response, err := c.retryActivities.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // ActorServiceHandler is an implementation of the hedgerow.v1.ActorService service.
 type ActorServiceHandler interface {
 	// Returns the actor's stored state, its alarms, its owner and its running steps. Calls no handler, waits for none, and
@@ -3443,6 +3508,14 @@ type ActorServiceHandler interface {
 	//
 	// - `not_found`: the actor has no such activity (reason `no_activity`).
 	ChangeActivity(context.Context, *ChangeActivityRequest) (*ChangeActivityResponse, error)
+	// Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+	CountActivities(context.Context, *CountActivitiesRequest) (*CountActivitiesResponse, error)
+	// Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+	// prefix. Since 0.12.0.
+	ListActivities(context.Context, *ListActivitiesRequest) (*ListActivitiesResponse, error)
+	// Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+	// `rw` for the prefix. Since 0.12.0.
+	RetryActivities(context.Context, *RetryActivitiesRequest) (*RetryActivitiesResponse, error)
 }
 
 // NewActorServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -3494,6 +3567,24 @@ func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(actorServiceMethods.ByName("ChangeActivity")),
 		connect.WithHandlerOptions(opts...),
 	)
+	actorServiceCountActivitiesHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceCountActivitiesProcedure,
+		svc.CountActivities,
+		connect.WithSchema(actorServiceMethods.ByName("CountActivities")),
+		connect.WithHandlerOptions(opts...),
+	)
+	actorServiceListActivitiesHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceListActivitiesProcedure,
+		svc.ListActivities,
+		connect.WithSchema(actorServiceMethods.ByName("ListActivities")),
+		connect.WithHandlerOptions(opts...),
+	)
+	actorServiceRetryActivitiesHandler := connect.NewUnaryHandlerSimple(
+		ActorServiceRetryActivitiesProcedure,
+		svc.RetryActivities,
+		connect.WithSchema(actorServiceMethods.ByName("RetryActivities")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hedgerow.v1.ActorService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case ActorServiceGetActorProcedure:
@@ -3510,6 +3601,12 @@ func NewActorServiceHandler(svc ActorServiceHandler, opts ...connect.HandlerOpti
 			actorServiceFinishActivitiesHandler.ServeHTTP(w, r)
 		case ActorServiceChangeActivityProcedure:
 			actorServiceChangeActivityHandler.ServeHTTP(w, r)
+		case ActorServiceCountActivitiesProcedure:
+			actorServiceCountActivitiesHandler.ServeHTTP(w, r)
+		case ActorServiceListActivitiesProcedure:
+			actorServiceListActivitiesHandler.ServeHTTP(w, r)
+		case ActorServiceRetryActivitiesProcedure:
+			actorServiceRetryActivitiesHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -3545,6 +3642,18 @@ func (UnimplementedActorServiceHandler) FinishActivities(context.Context, *Finis
 
 func (UnimplementedActorServiceHandler) ChangeActivity(context.Context, *ChangeActivityRequest) (*ChangeActivityResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.ChangeActivity is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) CountActivities(context.Context, *CountActivitiesRequest) (*CountActivitiesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.CountActivities is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) ListActivities(context.Context, *ListActivitiesRequest) (*ListActivitiesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.ListActivities is not implemented"))
+}
+
+func (UnimplementedActorServiceHandler) RetryActivities(context.Context, *RetryActivitiesRequest) (*RetryActivitiesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.ActorService.RetryActivities is not implemented"))
 }
 
 // InboxServiceClient is a client for the hedgerow.v1.InboxService service.

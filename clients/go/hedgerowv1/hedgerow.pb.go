@@ -8822,7 +8822,16 @@ type ActivityStatus struct {
 	// Whether its cancellation was requested.
 	IsCanceled bool `protobuf:"varint,9,opt,name=is_canceled,json=isCanceled,proto3" json:"is_canceled,omitempty"`
 	// Name of the process that runs the attempt. Empty if none runs, and for a scope that may not write the key.
-	Worker        string `protobuf:"bytes,10,opt,name=worker,proto3" json:"worker,omitempty"`
+	Worker string `protobuf:"bytes,10,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Whether its next attempt or step has been due for over 10 seconds.
+	IsLate bool `protobuf:"varint,11,opt,name=is_late,json=isLate,proto3" json:"is_late,omitempty"`
+	// How its attempts have ended, while it waits for its step. `result`: that step is `done`. Otherwise the `reason` that
+	// `failed` gets. Empty if no step is pending.
+	Outcome string `protobuf:"bytes,12,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// Why the phase is `failed`; otherwise empty. `attempts`: ten have failed, and they go on. `crashes`: its attempts kept
+	// killing their workers. `unhandled`: it was rejected or has had its last attempt, and declares no `failed`. `step`: its
+	// `done` or `failed` keeps failing. `invalid`: its stored value is damaged.
+	Cause         string `protobuf:"bytes,13,opt,name=cause,proto3" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8927,6 +8936,508 @@ func (x *ActivityStatus) GetWorker() string {
 	return ""
 }
 
+func (x *ActivityStatus) GetIsLate() bool {
+	if x != nil {
+		return x.IsLate
+	}
+	return false
+}
+
+func (x *ActivityStatus) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *ActivityStatus) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+type CountActivitiesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountActivitiesRequest) Reset() {
+	*x = CountActivitiesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountActivitiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountActivitiesRequest) ProtoMessage() {}
+
+func (x *CountActivitiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountActivitiesRequest.ProtoReflect.Descriptor instead.
+func (*CountActivitiesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+}
+
+type CountActivitiesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One element for each name that has activities or workers, sorted by prefix and name.
+	Names []*ActivityCounts `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	// Whether the counts are too low, since the leader has not read all activities.
+	Partial       bool `protobuf:"varint,2,opt,name=partial,proto3" json:"partial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountActivitiesResponse) Reset() {
+	*x = CountActivitiesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountActivitiesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountActivitiesResponse) ProtoMessage() {}
+
+func (x *CountActivitiesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountActivitiesResponse.ProtoReflect.Descriptor instead.
+func (*CountActivitiesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *CountActivitiesResponse) GetNames() []*ActivityCounts {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *CountActivitiesResponse) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+// The unfinished activities of one name under one state prefix.
+type ActivityCounts struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// These five count the phases of ActivityStatus.
+	Waiting  uint32 `protobuf:"varint,3,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Running  uint32 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	Retrying uint32 `protobuf:"varint,5,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	Ending   uint32 `protobuf:"varint,6,opt,name=ending,proto3" json:"ending,omitempty"`
+	Failed   uint32 `protobuf:"varint,7,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Number of activities whose attempt has been due for over 10 seconds.
+	Late uint32 `protobuf:"varint,8,opt,name=late,proto3" json:"late,omitempty"`
+	// Number of activities whose `done` or `failed` has been due for over 10 seconds.
+	LateEnding uint32 `protobuf:"varint,9,opt,name=late_ending,json=lateEnding,proto3" json:"late_ending,omitempty"`
+	// Number of processes that declare the name.
+	Workers uint32 `protobuf:"varint,10,opt,name=workers,proto3" json:"workers,omitempty"`
+	// The longest time for which an attempt has been due. Absent if none is due.
+	LongestWait   *durationpb.Duration `protobuf:"bytes,11,opt,name=longest_wait,json=longestWait,proto3" json:"longest_wait,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityCounts) Reset() {
+	*x = ActivityCounts{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityCounts) ProtoMessage() {}
+
+func (x *ActivityCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityCounts.ProtoReflect.Descriptor instead.
+func (*ActivityCounts) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+}
+
+func (x *ActivityCounts) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ActivityCounts) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActivityCounts) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetRetrying() uint32 {
+	if x != nil {
+		return x.Retrying
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetEnding() uint32 {
+	if x != nil {
+		return x.Ending
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetLate() uint32 {
+	if x != nil {
+		return x.Late
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetLateEnding() uint32 {
+	if x != nil {
+		return x.LateEnding
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetWorkers() uint32 {
+	if x != nil {
+		return x.Workers
+	}
+	return 0
+}
+
+func (x *ActivityCounts) GetLongestWait() *durationpb.Duration {
+	if x != nil {
+		return x.LongestWait
+	}
+	return nil
+}
+
+type ListActivitiesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the activities of keys that begin with this text. Empty: all.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Only the activities of this name. Empty: all.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`. Empty: all.
+	Phases []string `protobuf:"bytes,3,rep,name=phases,proto3" json:"phases,omitempty"`
+	// `next` of the previous page. Empty: the first page.
+	After string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	// Maximum activities in the response, at most 1,000. 0: 100.
+	Limit         uint32 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListActivitiesRequest) Reset() {
+	*x = ListActivitiesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListActivitiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListActivitiesRequest) ProtoMessage() {}
+
+func (x *ListActivitiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListActivitiesRequest.ProtoReflect.Descriptor instead.
+func (*ListActivitiesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+}
+
+func (x *ListActivitiesRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *ListActivitiesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ListActivitiesRequest) GetPhases() []string {
+	if x != nil {
+		return x.Phases
+	}
+	return nil
+}
+
+func (x *ListActivitiesRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListActivitiesRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListActivitiesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A page may be short or empty although more pages follow.
+	Activities []*ActivityStatus `protobuf:"bytes,1,rep,name=activities,proto3" json:"activities,omitempty"`
+	// Pass this as `after` for the next page. Empty: this is the last page.
+	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListActivitiesResponse) Reset() {
+	*x = ListActivitiesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListActivitiesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListActivitiesResponse) ProtoMessage() {}
+
+func (x *ListActivitiesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListActivitiesResponse.ProtoReflect.Descriptor instead.
+func (*ListActivitiesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+}
+
+func (x *ListActivitiesResponse) GetActivities() []*ActivityStatus {
+	if x != nil {
+		return x.Activities
+	}
+	return nil
+}
+
+func (x *ListActivitiesResponse) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+type RetryActivitiesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the activities of keys that begin with this text, which must end with `/` or `:`, or be a state prefix. Empty: all.
+	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Only the activities of this name. Empty: all.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// `next` of the previous page. Empty: the first page.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// Allows a `prefix` with any ending. Then `orders/1` includes `orders/10`.
+	Partial       bool `protobuf:"varint,4,opt,name=partial,proto3" json:"partial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryActivitiesRequest) Reset() {
+	*x = RetryActivitiesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryActivitiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryActivitiesRequest) ProtoMessage() {}
+
+func (x *RetryActivitiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryActivitiesRequest.ProtoReflect.Descriptor instead.
+func (*RetryActivitiesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+}
+
+func (x *RetryActivitiesRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *RetryActivitiesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RetryActivitiesRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *RetryActivitiesRequest) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+type RetryActivitiesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of activities that this call has made due.
+	Retried uint32 `protobuf:"varint,1,opt,name=retried,proto3" json:"retried,omitempty"`
+	// Pass this as `after` for the next page. Empty: this is the last page.
+	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryActivitiesResponse) Reset() {
+	*x = RetryActivitiesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryActivitiesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryActivitiesResponse) ProtoMessage() {}
+
+func (x *RetryActivitiesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryActivitiesResponse.ProtoReflect.Descriptor instead.
+func (*RetryActivitiesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+}
+
+func (x *RetryActivitiesResponse) GetRetried() uint32 {
+	if x != nil {
+		return x.Retried
+	}
+	return 0
+}
+
+func (x *RetryActivitiesResponse) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 type ChangeActivityRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The actor's whole key.
@@ -8939,7 +9450,7 @@ type ChangeActivityRequest struct {
 
 func (x *ChangeActivityRequest) Reset() {
 	*x = ChangeActivityRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8951,7 +9462,7 @@ func (x *ChangeActivityRequest) String() string {
 func (*ChangeActivityRequest) ProtoMessage() {}
 
 func (x *ChangeActivityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8964,7 +9475,7 @@ func (x *ChangeActivityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeActivityRequest.ProtoReflect.Descriptor instead.
 func (*ChangeActivityRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ChangeActivityRequest) GetKey() string {
@@ -9000,7 +9511,7 @@ type ChangeActivityResponse struct {
 
 func (x *ChangeActivityResponse) Reset() {
 	*x = ChangeActivityResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9012,7 +9523,7 @@ func (x *ChangeActivityResponse) String() string {
 func (*ChangeActivityResponse) ProtoMessage() {}
 
 func (x *ChangeActivityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9025,7 +9536,7 @@ func (x *ChangeActivityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeActivityResponse.ProtoReflect.Descriptor instead.
 func (*ChangeActivityResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ChangeActivityResponse) GetChanged() bool {
@@ -9064,7 +9575,7 @@ type AcquireActivitiesRequest struct {
 
 func (x *AcquireActivitiesRequest) Reset() {
 	*x = AcquireActivitiesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9076,7 +9587,7 @@ func (x *AcquireActivitiesRequest) String() string {
 func (*AcquireActivitiesRequest) ProtoMessage() {}
 
 func (x *AcquireActivitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9089,7 +9600,7 @@ func (x *AcquireActivitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireActivitiesRequest.ProtoReflect.Descriptor instead.
 func (*AcquireActivitiesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *AcquireActivitiesRequest) GetWorker() string {
@@ -9155,7 +9666,7 @@ type ActivityOffer struct {
 
 func (x *ActivityOffer) Reset() {
 	*x = ActivityOffer{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +9678,7 @@ func (x *ActivityOffer) String() string {
 func (*ActivityOffer) ProtoMessage() {}
 
 func (x *ActivityOffer) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +9691,7 @@ func (x *ActivityOffer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityOffer.ProtoReflect.Descriptor instead.
 func (*ActivityOffer) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ActivityOffer) GetPrefix() string {
@@ -9220,7 +9731,7 @@ type AcquireActivitiesResponse struct {
 
 func (x *AcquireActivitiesResponse) Reset() {
 	*x = AcquireActivitiesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9232,7 +9743,7 @@ func (x *AcquireActivitiesResponse) String() string {
 func (*AcquireActivitiesResponse) ProtoMessage() {}
 
 func (x *AcquireActivitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9245,7 +9756,7 @@ func (x *AcquireActivitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireActivitiesResponse.ProtoReflect.Descriptor instead.
 func (*AcquireActivitiesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *AcquireActivitiesResponse) GetAttempts() []*ActivityAttempt {
@@ -9298,7 +9809,7 @@ type ActivityAttempt struct {
 
 func (x *ActivityAttempt) Reset() {
 	*x = ActivityAttempt{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9310,7 +9821,7 @@ func (x *ActivityAttempt) String() string {
 func (*ActivityAttempt) ProtoMessage() {}
 
 func (x *ActivityAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9323,7 +9834,7 @@ func (x *ActivityAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityAttempt.ProtoReflect.Descriptor instead.
 func (*ActivityAttempt) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ActivityAttempt) GetPrefix() string {
@@ -9392,7 +9903,7 @@ type FinishActivitiesRequest struct {
 
 func (x *FinishActivitiesRequest) Reset() {
 	*x = FinishActivitiesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9404,7 +9915,7 @@ func (x *FinishActivitiesRequest) String() string {
 func (*FinishActivitiesRequest) ProtoMessage() {}
 
 func (x *FinishActivitiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9417,7 +9928,7 @@ func (x *FinishActivitiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishActivitiesRequest.ProtoReflect.Descriptor instead.
 func (*FinishActivitiesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *FinishActivitiesRequest) GetAttempts() []*FinishedAttempt {
@@ -9449,7 +9960,7 @@ type FinishedAttempt struct {
 
 func (x *FinishedAttempt) Reset() {
 	*x = FinishedAttempt{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9461,7 +9972,7 @@ func (x *FinishedAttempt) String() string {
 func (*FinishedAttempt) ProtoMessage() {}
 
 func (x *FinishedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9474,7 +9985,7 @@ func (x *FinishedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedAttempt.ProtoReflect.Descriptor instead.
 func (*FinishedAttempt) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *FinishedAttempt) GetPrefix() string {
@@ -9620,7 +10131,7 @@ type FinishActivitiesResponse struct {
 
 func (x *FinishActivitiesResponse) Reset() {
 	*x = FinishActivitiesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9632,7 +10143,7 @@ func (x *FinishActivitiesResponse) String() string {
 func (*FinishActivitiesResponse) ProtoMessage() {}
 
 func (x *FinishActivitiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9645,7 +10156,7 @@ func (x *FinishActivitiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishActivitiesResponse.ProtoReflect.Descriptor instead.
 func (*FinishActivitiesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
 }
 
 // A step of an actor that has begun, and has not ended.
@@ -9689,7 +10200,7 @@ type RunningStep struct {
 
 func (x *RunningStep) Reset() {
 	*x = RunningStep{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9701,7 +10212,7 @@ func (x *RunningStep) String() string {
 func (*RunningStep) ProtoMessage() {}
 
 func (x *RunningStep) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9714,7 +10225,7 @@ func (x *RunningStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunningStep.ProtoReflect.Descriptor instead.
 func (*RunningStep) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RunningStep) GetKey() string {
@@ -9830,7 +10341,7 @@ type UnreportedNode struct {
 
 func (x *UnreportedNode) Reset() {
 	*x = UnreportedNode{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9842,7 +10353,7 @@ func (x *UnreportedNode) String() string {
 func (*UnreportedNode) ProtoMessage() {}
 
 func (x *UnreportedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9855,7 +10366,7 @@ func (x *UnreportedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreportedNode.ProtoReflect.Descriptor instead.
 func (*UnreportedNode) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *UnreportedNode) GetAddress() string {
@@ -9891,7 +10402,7 @@ type ListRunningStepsRequest struct {
 
 func (x *ListRunningStepsRequest) Reset() {
 	*x = ListRunningStepsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9903,7 +10414,7 @@ func (x *ListRunningStepsRequest) String() string {
 func (*ListRunningStepsRequest) ProtoMessage() {}
 
 func (x *ListRunningStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9916,7 +10427,7 @@ func (x *ListRunningStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunningStepsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunningStepsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ListRunningStepsRequest) GetPrefix() string {
@@ -9950,7 +10461,7 @@ type ListRunningStepsResponse struct {
 
 func (x *ListRunningStepsResponse) Reset() {
 	*x = ListRunningStepsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9962,7 +10473,7 @@ func (x *ListRunningStepsResponse) String() string {
 func (*ListRunningStepsResponse) ProtoMessage() {}
 
 func (x *ListRunningStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[140]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9975,7 +10486,7 @@ func (x *ListRunningStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunningStepsResponse.ProtoReflect.Descriptor instead.
 func (*ListRunningStepsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{140}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ListRunningStepsResponse) GetSteps() []*RunningStep {
@@ -10032,7 +10543,7 @@ type StepProblem struct {
 
 func (x *StepProblem) Reset() {
 	*x = StepProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10044,7 +10555,7 @@ func (x *StepProblem) String() string {
 func (*StepProblem) ProtoMessage() {}
 
 func (x *StepProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[141]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10057,7 +10568,7 @@ func (x *StepProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepProblem.ProtoReflect.Descriptor instead.
 func (*StepProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{141}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *StepProblem) GetKind() string {
@@ -10121,7 +10632,7 @@ type FullWorker struct {
 
 func (x *FullWorker) Reset() {
 	*x = FullWorker{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10133,7 +10644,7 @@ func (x *FullWorker) String() string {
 func (*FullWorker) ProtoMessage() {}
 
 func (x *FullWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[142]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10146,7 +10657,7 @@ func (x *FullWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FullWorker.ProtoReflect.Descriptor instead.
 func (*FullWorker) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{142}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *FullWorker) GetName() string {
@@ -10195,7 +10706,7 @@ type DeclaredAlarms struct {
 
 func (x *DeclaredAlarms) Reset() {
 	*x = DeclaredAlarms{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10207,7 +10718,7 @@ func (x *DeclaredAlarms) String() string {
 func (*DeclaredAlarms) ProtoMessage() {}
 
 func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[143]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10220,7 +10731,7 @@ func (x *DeclaredAlarms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclaredAlarms.ProtoReflect.Descriptor instead.
 func (*DeclaredAlarms) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{143}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *DeclaredAlarms) GetNames() []string {
@@ -10253,7 +10764,7 @@ type ChangeAlarmRequest struct {
 
 func (x *ChangeAlarmRequest) Reset() {
 	*x = ChangeAlarmRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10265,7 +10776,7 @@ func (x *ChangeAlarmRequest) String() string {
 func (*ChangeAlarmRequest) ProtoMessage() {}
 
 func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[144]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10278,7 +10789,7 @@ func (x *ChangeAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmRequest.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{144}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ChangeAlarmRequest) GetKey() string {
@@ -10379,7 +10890,7 @@ type ChangeAlarmResponse struct {
 
 func (x *ChangeAlarmResponse) Reset() {
 	*x = ChangeAlarmResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10391,7 +10902,7 @@ func (x *ChangeAlarmResponse) String() string {
 func (*ChangeAlarmResponse) ProtoMessage() {}
 
 func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[145]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10404,7 +10915,7 @@ func (x *ChangeAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAlarmResponse.ProtoReflect.Descriptor instead.
 func (*ChangeAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{145}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ChangeAlarmResponse) GetChanged() bool {
@@ -10450,7 +10961,7 @@ type EraseActorRequest struct {
 
 func (x *EraseActorRequest) Reset() {
 	*x = EraseActorRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10462,7 +10973,7 @@ func (x *EraseActorRequest) String() string {
 func (*EraseActorRequest) ProtoMessage() {}
 
 func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[146]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10475,7 +10986,7 @@ func (x *EraseActorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorRequest.ProtoReflect.Descriptor instead.
 func (*EraseActorRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{146}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *EraseActorRequest) GetKey() string {
@@ -10518,7 +11029,7 @@ type EraseActorResponse struct {
 
 func (x *EraseActorResponse) Reset() {
 	*x = EraseActorResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10530,7 +11041,7 @@ func (x *EraseActorResponse) String() string {
 func (*EraseActorResponse) ProtoMessage() {}
 
 func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[147]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10543,7 +11054,7 @@ func (x *EraseActorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseActorResponse.ProtoReflect.Descriptor instead.
 func (*EraseActorResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{147}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *EraseActorResponse) GetHadState() bool {
@@ -10589,7 +11100,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10601,7 +11112,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[148]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10614,7 +11125,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{148}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
 }
 
 type SchedulesResponse struct {
@@ -10627,7 +11138,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10639,7 +11150,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[149]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10652,7 +11163,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{149}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -10683,7 +11194,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10695,7 +11206,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[150]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10708,7 +11219,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{150}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -10789,7 +11300,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10801,7 +11312,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[151]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10814,7 +11325,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{151}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -10890,7 +11401,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10902,7 +11413,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[152]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10915,7 +11426,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{152}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -10935,7 +11446,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10947,7 +11458,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[153]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10960,7 +11471,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{153}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -10983,7 +11494,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10995,7 +11506,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[154]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11008,7 +11519,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{154}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -11035,7 +11546,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11047,7 +11558,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[155]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11060,7 +11571,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{155}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -11084,7 +11595,7 @@ type RepeatRunRequest struct {
 
 func (x *RepeatRunRequest) Reset() {
 	*x = RepeatRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11096,7 +11607,7 @@ func (x *RepeatRunRequest) String() string {
 func (*RepeatRunRequest) ProtoMessage() {}
 
 func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[156]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11109,7 +11620,7 @@ func (x *RepeatRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunRequest.ProtoReflect.Descriptor instead.
 func (*RepeatRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{156}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RepeatRunRequest) GetName() string {
@@ -11143,7 +11654,7 @@ type RepeatRunResponse struct {
 
 func (x *RepeatRunResponse) Reset() {
 	*x = RepeatRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11155,7 +11666,7 @@ func (x *RepeatRunResponse) String() string {
 func (*RepeatRunResponse) ProtoMessage() {}
 
 func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[157]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11168,7 +11679,7 @@ func (x *RepeatRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepeatRunResponse.ProtoReflect.Descriptor instead.
 func (*RepeatRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{157}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RepeatRunResponse) GetRun() *RunStatus {
@@ -11186,7 +11697,7 @@ type SharedSchedulesRequest struct {
 
 func (x *SharedSchedulesRequest) Reset() {
 	*x = SharedSchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11198,7 +11709,7 @@ func (x *SharedSchedulesRequest) String() string {
 func (*SharedSchedulesRequest) ProtoMessage() {}
 
 func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[158]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11211,7 +11722,7 @@ func (x *SharedSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{158}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
 }
 
 type SharedSchedulesResponse struct {
@@ -11224,7 +11735,7 @@ type SharedSchedulesResponse struct {
 
 func (x *SharedSchedulesResponse) Reset() {
 	*x = SharedSchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11236,7 +11747,7 @@ func (x *SharedSchedulesResponse) String() string {
 func (*SharedSchedulesResponse) ProtoMessage() {}
 
 func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[159]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11249,7 +11760,7 @@ func (x *SharedSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SharedSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{159}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *SharedSchedulesResponse) GetSchedules() []*SharedSchedule {
@@ -11271,7 +11782,7 @@ type SharedSchedule struct {
 
 func (x *SharedSchedule) Reset() {
 	*x = SharedSchedule{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11283,7 +11794,7 @@ func (x *SharedSchedule) String() string {
 func (*SharedSchedule) ProtoMessage() {}
 
 func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[160]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11296,7 +11807,7 @@ func (x *SharedSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSchedule.ProtoReflect.Descriptor instead.
 func (*SharedSchedule) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{160}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *SharedSchedule) GetName() string {
@@ -11323,7 +11834,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11335,7 +11846,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[161]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11348,7 +11859,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{161}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -11368,7 +11879,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11380,7 +11891,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[162]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11393,7 +11904,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{162}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -11413,7 +11924,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11425,7 +11936,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[163]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11438,7 +11949,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{163}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -11458,7 +11969,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11470,7 +11981,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[164]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11483,7 +11994,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{164}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
@@ -11503,7 +12014,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11515,7 +12026,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[165]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11528,7 +12039,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{165}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -11546,7 +12057,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11558,7 +12069,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[166]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11571,7 +12082,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{166}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
 }
 
 type AcquireRunRequest struct {
@@ -11613,7 +12124,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11625,7 +12136,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[167]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11638,7 +12149,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{167}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -11753,7 +12264,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11765,7 +12276,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[168]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11778,7 +12289,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{168}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -11834,7 +12345,7 @@ type AwaitRunsRequest struct {
 
 func (x *AwaitRunsRequest) Reset() {
 	*x = AwaitRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11846,7 +12357,7 @@ func (x *AwaitRunsRequest) String() string {
 func (*AwaitRunsRequest) ProtoMessage() {}
 
 func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[169]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11859,7 +12370,7 @@ func (x *AwaitRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{169}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *AwaitRunsRequest) GetSchedules() []*AcquireRunRequest {
@@ -11879,7 +12390,7 @@ type AwaitRunsResponse struct {
 
 func (x *AwaitRunsResponse) Reset() {
 	*x = AwaitRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11891,7 +12402,7 @@ func (x *AwaitRunsResponse) String() string {
 func (*AwaitRunsResponse) ProtoMessage() {}
 
 func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[170]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11904,7 +12415,7 @@ func (x *AwaitRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRunsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{170}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *AwaitRunsResponse) GetDue() []uint32 {
@@ -11928,7 +12439,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11940,7 +12451,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[171]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11953,7 +12464,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{171}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -11990,7 +12501,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12002,7 +12513,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[172]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12015,7 +12526,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{172}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -12042,7 +12553,7 @@ type RenewRunsRequest struct {
 
 func (x *RenewRunsRequest) Reset() {
 	*x = RenewRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12054,7 +12565,7 @@ func (x *RenewRunsRequest) String() string {
 func (*RenewRunsRequest) ProtoMessage() {}
 
 func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[173]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12067,7 +12578,7 @@ func (x *RenewRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{173}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *RenewRunsRequest) GetRuns() []*RenewRunRequest {
@@ -12087,7 +12598,7 @@ type RenewRunsResponse struct {
 
 func (x *RenewRunsResponse) Reset() {
 	*x = RenewRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12099,7 +12610,7 @@ func (x *RenewRunsResponse) String() string {
 func (*RenewRunsResponse) ProtoMessage() {}
 
 func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[174]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12112,7 +12623,7 @@ func (x *RenewRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunsResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{174}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *RenewRunsResponse) GetRenewals() []*RunRenewal {
@@ -12139,7 +12650,7 @@ type RunRenewal struct {
 
 func (x *RunRenewal) Reset() {
 	*x = RunRenewal{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12151,7 +12662,7 @@ func (x *RunRenewal) String() string {
 func (*RunRenewal) ProtoMessage() {}
 
 func (x *RunRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[175]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12164,7 +12675,7 @@ func (x *RunRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRenewal.ProtoReflect.Descriptor instead.
 func (*RunRenewal) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{175}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *RunRenewal) GetLease() *durationpb.Duration {
@@ -12216,7 +12727,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12228,7 +12739,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[176]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12241,7 +12752,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{176}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -12289,7 +12800,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12301,7 +12812,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[177]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12314,7 +12825,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{177}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -12339,7 +12850,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12351,7 +12862,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[178]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12364,7 +12875,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{178}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -12402,7 +12913,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12414,7 +12925,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[179]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12427,7 +12938,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{179}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -12466,7 +12977,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12478,7 +12989,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[180]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12491,7 +13002,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{180}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -12552,7 +13063,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12564,7 +13075,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[181]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12577,7 +13088,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{181}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -12698,7 +13209,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12710,7 +13221,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[182]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12723,7 +13234,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{182}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -12758,7 +13269,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12770,7 +13281,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[183]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12783,7 +13294,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{183}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -12811,7 +13322,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12823,7 +13334,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[184]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12836,7 +13347,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{184}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -12862,7 +13373,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12874,7 +13385,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[185]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12887,7 +13398,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{185}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -12905,7 +13416,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12917,7 +13428,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[186]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12930,7 +13441,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{186}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
 }
 
 type SpillStatsRequest struct {
@@ -12943,7 +13454,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12955,7 +13466,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[187]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12968,7 +13479,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{187}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -12987,7 +13498,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12999,7 +13510,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[188]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13012,7 +13523,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{188}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -13033,7 +13544,7 @@ type SpillOpenRequest struct {
 
 func (x *SpillOpenRequest) Reset() {
 	*x = SpillOpenRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13045,7 +13556,7 @@ func (x *SpillOpenRequest) String() string {
 func (*SpillOpenRequest) ProtoMessage() {}
 
 func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[189]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13058,7 +13569,7 @@ func (x *SpillOpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenRequest.ProtoReflect.Descriptor instead.
 func (*SpillOpenRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{189}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SpillOpenRequest) GetName() string {
@@ -13084,7 +13595,7 @@ type SpillOpenResponse struct {
 
 func (x *SpillOpenResponse) Reset() {
 	*x = SpillOpenResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13096,7 +13607,7 @@ func (x *SpillOpenResponse) String() string {
 func (*SpillOpenResponse) ProtoMessage() {}
 
 func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[190]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13109,7 +13620,7 @@ func (x *SpillOpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillOpenResponse.ProtoReflect.Descriptor instead.
 func (*SpillOpenResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{190}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SpillOpenResponse) GetStore() *SpillStatus {
@@ -13129,7 +13640,7 @@ type SpillFindRequest struct {
 
 func (x *SpillFindRequest) Reset() {
 	*x = SpillFindRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13141,7 +13652,7 @@ func (x *SpillFindRequest) String() string {
 func (*SpillFindRequest) ProtoMessage() {}
 
 func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[191]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13154,7 +13665,7 @@ func (x *SpillFindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindRequest.ProtoReflect.Descriptor instead.
 func (*SpillFindRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{191}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *SpillFindRequest) GetStore() string {
@@ -13173,7 +13684,7 @@ type SpillFindResponse struct {
 
 func (x *SpillFindResponse) Reset() {
 	*x = SpillFindResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13185,7 +13696,7 @@ func (x *SpillFindResponse) String() string {
 func (*SpillFindResponse) ProtoMessage() {}
 
 func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[192]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13198,7 +13709,7 @@ func (x *SpillFindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFindResponse.ProtoReflect.Descriptor instead.
 func (*SpillFindResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{192}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *SpillFindResponse) GetStore() *SpillStatus {
@@ -13225,7 +13736,7 @@ type SpillAppendRequest struct {
 
 func (x *SpillAppendRequest) Reset() {
 	*x = SpillAppendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13237,7 +13748,7 @@ func (x *SpillAppendRequest) String() string {
 func (*SpillAppendRequest) ProtoMessage() {}
 
 func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[193]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13250,7 +13761,7 @@ func (x *SpillAppendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendRequest.ProtoReflect.Descriptor instead.
 func (*SpillAppendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{193}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *SpillAppendRequest) GetHandle() string {
@@ -13291,7 +13802,7 @@ type SpillAppendResponse struct {
 
 func (x *SpillAppendResponse) Reset() {
 	*x = SpillAppendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13303,7 +13814,7 @@ func (x *SpillAppendResponse) String() string {
 func (*SpillAppendResponse) ProtoMessage() {}
 
 func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[194]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13316,7 +13827,7 @@ func (x *SpillAppendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillAppendResponse.ProtoReflect.Descriptor instead.
 func (*SpillAppendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{194}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *SpillAppendResponse) GetWriter() uint64 {
@@ -13340,7 +13851,7 @@ type SpillFetchRequest struct {
 
 func (x *SpillFetchRequest) Reset() {
 	*x = SpillFetchRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13352,7 +13863,7 @@ func (x *SpillFetchRequest) String() string {
 func (*SpillFetchRequest) ProtoMessage() {}
 
 func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[195]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13365,7 +13876,7 @@ func (x *SpillFetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchRequest.ProtoReflect.Descriptor instead.
 func (*SpillFetchRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{195}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *SpillFetchRequest) GetHandle() string {
@@ -13401,7 +13912,7 @@ type SpillFetchResponse struct {
 
 func (x *SpillFetchResponse) Reset() {
 	*x = SpillFetchResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13413,7 +13924,7 @@ func (x *SpillFetchResponse) String() string {
 func (*SpillFetchResponse) ProtoMessage() {}
 
 func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[196]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13426,7 +13937,7 @@ func (x *SpillFetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFetchResponse.ProtoReflect.Descriptor instead.
 func (*SpillFetchResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{196}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *SpillFetchResponse) GetRecords() *ByteBatch {
@@ -13453,7 +13964,7 @@ type SpillFreeRequest struct {
 
 func (x *SpillFreeRequest) Reset() {
 	*x = SpillFreeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13465,7 +13976,7 @@ func (x *SpillFreeRequest) String() string {
 func (*SpillFreeRequest) ProtoMessage() {}
 
 func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[197]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13478,7 +13989,7 @@ func (x *SpillFreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeRequest.ProtoReflect.Descriptor instead.
 func (*SpillFreeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{197}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *SpillFreeRequest) GetHandle() string {
@@ -13496,7 +14007,7 @@ type SpillFreeResponse struct {
 
 func (x *SpillFreeResponse) Reset() {
 	*x = SpillFreeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13508,7 +14019,7 @@ func (x *SpillFreeResponse) String() string {
 func (*SpillFreeResponse) ProtoMessage() {}
 
 func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[198]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13521,7 +14032,7 @@ func (x *SpillFreeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillFreeResponse.ProtoReflect.Descriptor instead.
 func (*SpillFreeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{198}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
 }
 
 type BatchReadsRequest struct {
@@ -13534,7 +14045,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13546,7 +14057,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[199]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13559,7 +14070,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{199}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -13579,7 +14090,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13591,7 +14102,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[200]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13604,7 +14115,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{200}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -13624,7 +14135,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13636,7 +14147,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[201]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13649,7 +14160,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{201}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -13669,7 +14180,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13681,7 +14192,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[202]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13694,7 +14205,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{202}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -13714,7 +14225,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13726,7 +14237,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[203]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13739,7 +14250,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{203}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -13759,7 +14270,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13771,7 +14282,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[204]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13784,7 +14295,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{204}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -13808,7 +14319,7 @@ type RenewClaimsRequest struct {
 
 func (x *RenewClaimsRequest) Reset() {
 	*x = RenewClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13820,7 +14331,7 @@ func (x *RenewClaimsRequest) String() string {
 func (*RenewClaimsRequest) ProtoMessage() {}
 
 func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[205]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13833,7 +14344,7 @@ func (x *RenewClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsRequest.ProtoReflect.Descriptor instead.
 func (*RenewClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{205}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *RenewClaimsRequest) GetLocks() []*AcquireLockRequest {
@@ -13867,7 +14378,7 @@ type RenewClaimsResponse struct {
 
 func (x *RenewClaimsResponse) Reset() {
 	*x = RenewClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13879,7 +14390,7 @@ func (x *RenewClaimsResponse) String() string {
 func (*RenewClaimsResponse) ProtoMessage() {}
 
 func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[206]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13892,7 +14403,7 @@ func (x *RenewClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewClaimsResponse.ProtoReflect.Descriptor instead.
 func (*RenewClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{206}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *RenewClaimsResponse) GetLease() *durationpb.Duration {
@@ -13942,7 +14453,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13954,7 +14465,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[207]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13967,7 +14478,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{207}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -14022,7 +14533,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14034,7 +14545,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[208]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14047,7 +14558,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{208}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -14131,7 +14642,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14143,7 +14654,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[209]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14156,7 +14667,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{209}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -14202,7 +14713,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14214,7 +14725,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[210]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14227,7 +14738,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{210}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -14274,7 +14785,7 @@ type StateHandlers struct {
 
 func (x *StateHandlers) Reset() {
 	*x = StateHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14286,7 +14797,7 @@ func (x *StateHandlers) String() string {
 func (*StateHandlers) ProtoMessage() {}
 
 func (x *StateHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[211]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14299,7 +14810,7 @@ func (x *StateHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandlers.ProtoReflect.Descriptor instead.
 func (*StateHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{211}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *StateHandlers) GetHandlers() []*StateHandler {
@@ -14336,7 +14847,7 @@ type StateHandler struct {
 
 func (x *StateHandler) Reset() {
 	*x = StateHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14348,7 +14859,7 @@ func (x *StateHandler) String() string {
 func (*StateHandler) ProtoMessage() {}
 
 func (x *StateHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[212]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14361,7 +14872,7 @@ func (x *StateHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandler.ProtoReflect.Descriptor instead.
 func (*StateHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{212}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *StateHandler) GetPrefix() string {
@@ -14442,7 +14953,7 @@ type ActivityHandler struct {
 
 func (x *ActivityHandler) Reset() {
 	*x = ActivityHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14454,7 +14965,7 @@ func (x *ActivityHandler) String() string {
 func (*ActivityHandler) ProtoMessage() {}
 
 func (x *ActivityHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[213]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14467,7 +14978,7 @@ func (x *ActivityHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityHandler.ProtoReflect.Descriptor instead.
 func (*ActivityHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{213}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ActivityHandler) GetName() string {
@@ -14500,7 +15011,7 @@ type MethodNames struct {
 
 func (x *MethodNames) Reset() {
 	*x = MethodNames{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14512,7 +15023,7 @@ func (x *MethodNames) String() string {
 func (*MethodNames) ProtoMessage() {}
 
 func (x *MethodNames) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[214]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14525,7 +15036,7 @@ func (x *MethodNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MethodNames.ProtoReflect.Descriptor instead.
 func (*MethodNames) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{214}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *MethodNames) GetNames() []string {
@@ -14545,7 +15056,7 @@ type NamedAlarmHandlers struct {
 
 func (x *NamedAlarmHandlers) Reset() {
 	*x = NamedAlarmHandlers{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14557,7 +15068,7 @@ func (x *NamedAlarmHandlers) String() string {
 func (*NamedAlarmHandlers) ProtoMessage() {}
 
 func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[215]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14570,7 +15081,7 @@ func (x *NamedAlarmHandlers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandlers.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandlers) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{215}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *NamedAlarmHandlers) GetHandlers() []*NamedAlarmHandler {
@@ -14600,7 +15111,7 @@ type NamedAlarmHandler struct {
 
 func (x *NamedAlarmHandler) Reset() {
 	*x = NamedAlarmHandler{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14612,7 +15123,7 @@ func (x *NamedAlarmHandler) String() string {
 func (*NamedAlarmHandler) ProtoMessage() {}
 
 func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[216]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14625,7 +15136,7 @@ func (x *NamedAlarmHandler) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmHandler.ProtoReflect.Descriptor instead.
 func (*NamedAlarmHandler) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{216}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *NamedAlarmHandler) GetName() string {
@@ -14698,7 +15209,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14710,7 +15221,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[217]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14723,7 +15234,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{217}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -14841,7 +15352,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14853,7 +15364,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[218]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14866,7 +15377,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{218}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -14936,7 +15447,7 @@ type TaskFailures struct {
 
 func (x *TaskFailures) Reset() {
 	*x = TaskFailures{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14948,7 +15459,7 @@ func (x *TaskFailures) String() string {
 func (*TaskFailures) ProtoMessage() {}
 
 func (x *TaskFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[219]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14961,7 +15472,7 @@ func (x *TaskFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
 func (*TaskFailures) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{219}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *TaskFailures) GetLeader() uint64 {
@@ -15015,7 +15526,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15027,7 +15538,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[220]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15040,7 +15551,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{220}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -15105,7 +15616,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15117,7 +15628,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[221]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15130,7 +15641,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{221}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -15173,7 +15684,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15185,7 +15696,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[222]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15198,7 +15709,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{222}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -15272,7 +15783,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15284,7 +15795,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[223]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15297,7 +15808,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{223}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -15339,7 +15850,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15351,7 +15862,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[224]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15364,7 +15875,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{224}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -15444,7 +15955,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15456,7 +15967,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[225]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15469,7 +15980,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{225}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -15600,7 +16111,7 @@ type DeliveredStream struct {
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15612,7 +16123,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[226]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15625,7 +16136,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{226}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -15677,7 +16188,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15689,7 +16200,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[227]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15702,7 +16213,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{227}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -15785,7 +16296,7 @@ type ActivityEnd struct {
 
 func (x *ActivityEnd) Reset() {
 	*x = ActivityEnd{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15797,7 +16308,7 @@ func (x *ActivityEnd) String() string {
 func (*ActivityEnd) ProtoMessage() {}
 
 func (x *ActivityEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[228]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15810,7 +16321,7 @@ func (x *ActivityEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityEnd.ProtoReflect.Descriptor instead.
 func (*ActivityEnd) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{228}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ActivityEnd) GetId() string {
@@ -15895,7 +16406,7 @@ type ActivityFailure struct {
 
 func (x *ActivityFailure) Reset() {
 	*x = ActivityFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15907,7 +16418,7 @@ func (x *ActivityFailure) String() string {
 func (*ActivityFailure) ProtoMessage() {}
 
 func (x *ActivityFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[229]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15920,7 +16431,7 @@ func (x *ActivityFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityFailure.ProtoReflect.Descriptor instead.
 func (*ActivityFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{229}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ActivityFailure) GetReason() string {
@@ -15968,7 +16479,7 @@ type NamedAlarmTimes struct {
 
 func (x *NamedAlarmTimes) Reset() {
 	*x = NamedAlarmTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15980,7 +16491,7 @@ func (x *NamedAlarmTimes) String() string {
 func (*NamedAlarmTimes) ProtoMessage() {}
 
 func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[230]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15993,7 +16504,7 @@ func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTimes.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{230}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *NamedAlarmTimes) GetTimes() []*NamedAlarmTime {
@@ -16014,7 +16525,7 @@ type NamedAlarmTime struct {
 
 func (x *NamedAlarmTime) Reset() {
 	*x = NamedAlarmTime{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16026,7 +16537,7 @@ func (x *NamedAlarmTime) String() string {
 func (*NamedAlarmTime) ProtoMessage() {}
 
 func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[231]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16039,7 +16550,7 @@ func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTime.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTime) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{231}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *NamedAlarmTime) GetName() string {
@@ -16082,7 +16593,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16094,7 +16605,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[232]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16107,7 +16618,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{232}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *StepChange) GetState() string {
@@ -16180,7 +16691,7 @@ type ActivityStart struct {
 
 func (x *ActivityStart) Reset() {
 	*x = ActivityStart{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16192,7 +16703,7 @@ func (x *ActivityStart) String() string {
 func (*ActivityStart) ProtoMessage() {}
 
 func (x *ActivityStart) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16205,7 +16716,7 @@ func (x *ActivityStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityStart.ProtoReflect.Descriptor instead.
 func (*ActivityStart) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ActivityStart) GetId() string {
@@ -16239,7 +16750,7 @@ type NamedAlarmChanges struct {
 
 func (x *NamedAlarmChanges) Reset() {
 	*x = NamedAlarmChanges{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16251,7 +16762,7 @@ func (x *NamedAlarmChanges) String() string {
 func (*NamedAlarmChanges) ProtoMessage() {}
 
 func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16264,7 +16775,7 @@ func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChanges.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChanges) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *NamedAlarmChanges) GetChanges() []*NamedAlarmChange {
@@ -16288,7 +16799,7 @@ type NamedAlarmChange struct {
 
 func (x *NamedAlarmChange) Reset() {
 	*x = NamedAlarmChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16300,7 +16811,7 @@ func (x *NamedAlarmChange) String() string {
 func (*NamedAlarmChange) ProtoMessage() {}
 
 func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16313,7 +16824,7 @@ func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChange.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *NamedAlarmChange) GetName() string {
@@ -16357,7 +16868,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16369,7 +16880,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16382,7 +16893,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *Rejection) GetCode() string {
@@ -16411,7 +16922,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16423,7 +16934,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16436,7 +16947,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -16484,7 +16995,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16496,7 +17007,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16509,7 +17020,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -16621,7 +17132,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16633,7 +17144,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16646,7 +17157,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
 }
 
 type DetachRequest struct {
@@ -16661,7 +17172,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16673,7 +17184,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16686,7 +17197,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -16711,7 +17222,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16723,7 +17234,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16736,7 +17247,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{248}
 }
 
 type LookUpSharderRequest struct {
@@ -16752,7 +17263,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16764,7 +17275,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16777,7 +17288,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -16811,7 +17322,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16823,7 +17334,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16836,7 +17347,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -16880,7 +17391,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16892,7 +17403,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16905,7 +17416,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -17005,7 +17516,7 @@ type ErrorFacts struct {
 
 func (x *ErrorFacts) Reset() {
 	*x = ErrorFacts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17017,7 +17528,7 @@ func (x *ErrorFacts) String() string {
 func (*ErrorFacts) ProtoMessage() {}
 
 func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17030,7 +17541,7 @@ func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFacts.ProtoReflect.Descriptor instead.
 func (*ErrorFacts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *ErrorFacts) GetMethod() string {
@@ -17078,7 +17589,7 @@ type CountQueuedCallsRequest struct {
 
 func (x *CountQueuedCallsRequest) Reset() {
 	*x = CountQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17090,7 +17601,7 @@ func (x *CountQueuedCallsRequest) String() string {
 func (*CountQueuedCallsRequest) ProtoMessage() {}
 
 func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17103,7 +17614,7 @@ func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *CountQueuedCallsRequest) GetAskProblems() bool {
@@ -17129,7 +17640,7 @@ type CountQueuedCallsResponse struct {
 
 func (x *CountQueuedCallsResponse) Reset() {
 	*x = CountQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17141,7 +17652,7 @@ func (x *CountQueuedCallsResponse) String() string {
 func (*CountQueuedCallsResponse) ProtoMessage() {}
 
 func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17154,7 +17665,7 @@ func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *CountQueuedCallsResponse) GetHasInbox() bool {
@@ -17196,7 +17707,7 @@ type InboxSetupReport struct {
 
 func (x *InboxSetupReport) Reset() {
 	*x = InboxSetupReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17208,7 +17719,7 @@ func (x *InboxSetupReport) String() string {
 func (*InboxSetupReport) ProtoMessage() {}
 
 func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17221,7 +17732,7 @@ func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
 func (*InboxSetupReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{248}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *InboxSetupReport) GetProblems() []*InboxProblem {
@@ -17246,7 +17757,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17258,7 +17769,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17271,7 +17782,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{249}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -17320,7 +17831,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17332,7 +17843,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17345,7 +17856,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{250}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -17422,7 +17933,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17434,7 +17945,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17447,7 +17958,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{251}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -17497,7 +18008,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17509,7 +18020,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17522,7 +18033,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{252}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -17563,7 +18074,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17575,7 +18086,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17588,7 +18099,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{253}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -17660,7 +18171,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17672,7 +18183,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17685,7 +18196,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{254}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -17735,7 +18246,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17747,7 +18258,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17760,7 +18271,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{255}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -17790,7 +18301,7 @@ type ImportQueuedCallsRequest struct {
 
 func (x *ImportQueuedCallsRequest) Reset() {
 	*x = ImportQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17802,7 +18313,7 @@ func (x *ImportQueuedCallsRequest) String() string {
 func (*ImportQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17815,7 +18326,7 @@ func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{256}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
@@ -17842,7 +18353,7 @@ type ImportQueuedCallsResponse struct {
 
 func (x *ImportQueuedCallsResponse) Reset() {
 	*x = ImportQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17854,7 +18365,7 @@ func (x *ImportQueuedCallsResponse) String() string {
 func (*ImportQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17867,7 +18378,7 @@ func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{257}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *ImportQueuedCallsResponse) GetNewIds() []string {
@@ -17895,7 +18406,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17907,7 +18418,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17920,7 +18431,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{258}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -17969,7 +18480,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17981,7 +18492,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17994,7 +18505,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{259}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -18014,7 +18525,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18026,7 +18537,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18039,7 +18550,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{260}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -18062,7 +18573,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18074,7 +18585,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18087,7 +18598,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{261}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -18811,7 +19322,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"activities\x18\b \x03(\v2\x1b.hedgerow.v1.ActivityStatusR\n" +
 	"activitiesB\v\n" +
-	"\t_declared\"\xb2\x02\n" +
+	"\t_declared\"\xfb\x02\n" +
 	"\x0eActivityStatus\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -18825,7 +19336,47 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vis_canceled\x18\t \x01(\bR\n" +
 	"isCanceled\x12\x16\n" +
 	"\x06worker\x18\n" +
-	" \x01(\tR\x06worker\"n\n" +
+	" \x01(\tR\x06worker\x12\x17\n" +
+	"\ais_late\x18\v \x01(\bR\x06isLate\x12\x18\n" +
+	"\aoutcome\x18\f \x01(\tR\aoutcome\x12\x14\n" +
+	"\x05cause\x18\r \x01(\tR\x05cause\"\x18\n" +
+	"\x16CountActivitiesRequest\"f\n" +
+	"\x17CountActivitiesResponse\x121\n" +
+	"\x05names\x18\x01 \x03(\v2\x1b.hedgerow.v1.ActivityCountsR\x05names\x12\x18\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"\xc9\x02\n" +
+	"\x0eActivityCounts\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\awaiting\x18\x03 \x01(\rR\awaiting\x12\x18\n" +
+	"\arunning\x18\x04 \x01(\rR\arunning\x12\x1a\n" +
+	"\bretrying\x18\x05 \x01(\rR\bretrying\x12\x16\n" +
+	"\x06ending\x18\x06 \x01(\rR\x06ending\x12\x16\n" +
+	"\x06failed\x18\a \x01(\rR\x06failed\x12\x12\n" +
+	"\x04late\x18\b \x01(\rR\x04late\x12\x1f\n" +
+	"\vlate_ending\x18\t \x01(\rR\n" +
+	"lateEnding\x12\x18\n" +
+	"\aworkers\x18\n" +
+	" \x01(\rR\aworkers\x12<\n" +
+	"\flongest_wait\x18\v \x01(\v2\x19.google.protobuf.DurationR\vlongestWait\"\x87\x01\n" +
+	"\x15ListActivitiesRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06phases\x18\x03 \x03(\tR\x06phases\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\"i\n" +
+	"\x16ListActivitiesResponse\x12;\n" +
+	"\n" +
+	"activities\x18\x01 \x03(\v2\x1b.hedgerow.v1.ActivityStatusR\n" +
+	"activities\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"t\n" +
+	"\x16RetryActivitiesRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x18\n" +
+	"\apartial\x18\x04 \x01(\bR\apartial\"G\n" +
+	"\x17RetryActivitiesResponse\x12\x18\n" +
+	"\aretried\x18\x01 \x01(\rR\aretried\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"n\n" +
 	"\x15ChangeActivityRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x123\n" +
@@ -19668,7 +20219,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\tRenewRuns\x12\x1d.hedgerow.v1.RenewRunsRequest\x1a\x1e.hedgerow.v1.RenewRunsResponse2\xbb\x01\n" +
 	"\x0fScheduleService\x12J\n" +
 	"\tRepeatRun\x12\x1d.hedgerow.v1.RepeatRunRequest\x1a\x1e.hedgerow.v1.RepeatRunResponse\x12\\\n" +
-	"\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\xf9\x04\n" +
+	"\x0fSharedSchedules\x12#.hedgerow.v1.SharedSchedulesRequest\x1a$.hedgerow.v1.SharedSchedulesResponse2\x90\a\n" +
 	"\fActorService\x12G\n" +
 	"\bGetActor\x12\x1c.hedgerow.v1.GetActorRequest\x1a\x1d.hedgerow.v1.GetActorResponse\x12_\n" +
 	"\x10ListRunningSteps\x12$.hedgerow.v1.ListRunningStepsRequest\x1a%.hedgerow.v1.ListRunningStepsResponse\x12P\n" +
@@ -19677,7 +20228,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"EraseActor\x12\x1e.hedgerow.v1.EraseActorRequest\x1a\x1f.hedgerow.v1.EraseActorResponse\x12b\n" +
 	"\x11AcquireActivities\x12%.hedgerow.v1.AcquireActivitiesRequest\x1a&.hedgerow.v1.AcquireActivitiesResponse\x12_\n" +
 	"\x10FinishActivities\x12$.hedgerow.v1.FinishActivitiesRequest\x1a%.hedgerow.v1.FinishActivitiesResponse\x12Y\n" +
-	"\x0eChangeActivity\x12\".hedgerow.v1.ChangeActivityRequest\x1a#.hedgerow.v1.ChangeActivityResponse2\xf9\x03\n" +
+	"\x0eChangeActivity\x12\".hedgerow.v1.ChangeActivityRequest\x1a#.hedgerow.v1.ChangeActivityResponse\x12\\\n" +
+	"\x0fCountActivities\x12#.hedgerow.v1.CountActivitiesRequest\x1a$.hedgerow.v1.CountActivitiesResponse\x12Y\n" +
+	"\x0eListActivities\x12\".hedgerow.v1.ListActivitiesRequest\x1a#.hedgerow.v1.ListActivitiesResponse\x12\\\n" +
+	"\x0fRetryActivities\x12#.hedgerow.v1.RetryActivitiesRequest\x1a$.hedgerow.v1.RetryActivitiesResponse2\xf9\x03\n" +
 	"\fInboxService\x12_\n" +
 	"\x10CountQueuedCalls\x12$.hedgerow.v1.CountQueuedCallsRequest\x1a%.hedgerow.v1.CountQueuedCallsResponse\x12\\\n" +
 	"\x0fListQueuedCalls\x12#.hedgerow.v1.ListQueuedCallsRequest\x1a$.hedgerow.v1.ListQueuedCallsResponse\x12_\n" +
@@ -19699,7 +20253,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 270)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 277)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(ActivityAction)(0),                // 1: hedgerow.v1.ActivityAction
@@ -19832,156 +20386,163 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*GetActorRequest)(nil),            // 128: hedgerow.v1.GetActorRequest
 	(*GetActorResponse)(nil),           // 129: hedgerow.v1.GetActorResponse
 	(*ActivityStatus)(nil),             // 130: hedgerow.v1.ActivityStatus
-	(*ChangeActivityRequest)(nil),      // 131: hedgerow.v1.ChangeActivityRequest
-	(*ChangeActivityResponse)(nil),     // 132: hedgerow.v1.ChangeActivityResponse
-	(*AcquireActivitiesRequest)(nil),   // 133: hedgerow.v1.AcquireActivitiesRequest
-	(*ActivityOffer)(nil),              // 134: hedgerow.v1.ActivityOffer
-	(*AcquireActivitiesResponse)(nil),  // 135: hedgerow.v1.AcquireActivitiesResponse
-	(*ActivityAttempt)(nil),            // 136: hedgerow.v1.ActivityAttempt
-	(*FinishActivitiesRequest)(nil),    // 137: hedgerow.v1.FinishActivitiesRequest
-	(*FinishedAttempt)(nil),            // 138: hedgerow.v1.FinishedAttempt
-	(*FinishActivitiesResponse)(nil),   // 139: hedgerow.v1.FinishActivitiesResponse
-	(*RunningStep)(nil),                // 140: hedgerow.v1.RunningStep
-	(*UnreportedNode)(nil),             // 141: hedgerow.v1.UnreportedNode
-	(*ListRunningStepsRequest)(nil),    // 142: hedgerow.v1.ListRunningStepsRequest
-	(*ListRunningStepsResponse)(nil),   // 143: hedgerow.v1.ListRunningStepsResponse
-	(*StepProblem)(nil),                // 144: hedgerow.v1.StepProblem
-	(*FullWorker)(nil),                 // 145: hedgerow.v1.FullWorker
-	(*DeclaredAlarms)(nil),             // 146: hedgerow.v1.DeclaredAlarms
-	(*ChangeAlarmRequest)(nil),         // 147: hedgerow.v1.ChangeAlarmRequest
-	(*ChangeAlarmResponse)(nil),        // 148: hedgerow.v1.ChangeAlarmResponse
-	(*EraseActorRequest)(nil),          // 149: hedgerow.v1.EraseActorRequest
-	(*EraseActorResponse)(nil),         // 150: hedgerow.v1.EraseActorResponse
-	(*SchedulesRequest)(nil),           // 151: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),          // 152: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),             // 153: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                  // 154: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),        // 155: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),       // 156: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),         // 157: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),        // 158: hedgerow.v1.RunScheduleResponse
-	(*RepeatRunRequest)(nil),           // 159: hedgerow.v1.RepeatRunRequest
-	(*RepeatRunResponse)(nil),          // 160: hedgerow.v1.RepeatRunResponse
-	(*SharedSchedulesRequest)(nil),     // 161: hedgerow.v1.SharedSchedulesRequest
-	(*SharedSchedulesResponse)(nil),    // 162: hedgerow.v1.SharedSchedulesResponse
-	(*SharedSchedule)(nil),             // 163: hedgerow.v1.SharedSchedule
-	(*PauseScheduleRequest)(nil),       // 164: hedgerow.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),      // 165: hedgerow.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),      // 166: hedgerow.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil),     // 167: hedgerow.v1.ResumeScheduleResponse
-	(*DeleteScheduleRequest)(nil),      // 168: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),     // 169: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),          // 170: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),         // 171: hedgerow.v1.AcquireRunResponse
-	(*AwaitRunsRequest)(nil),           // 172: hedgerow.v1.AwaitRunsRequest
-	(*AwaitRunsResponse)(nil),          // 173: hedgerow.v1.AwaitRunsResponse
-	(*RenewRunRequest)(nil),            // 174: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),           // 175: hedgerow.v1.RenewRunResponse
-	(*RenewRunsRequest)(nil),           // 176: hedgerow.v1.RenewRunsRequest
-	(*RenewRunsResponse)(nil),          // 177: hedgerow.v1.RenewRunsResponse
-	(*RunRenewal)(nil),                 // 178: hedgerow.v1.RunRenewal
-	(*FinishRunRequest)(nil),           // 179: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),          // 180: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),          // 181: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),                // 182: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),         // 183: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),                // 184: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                  // 185: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),           // 186: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),          // 187: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),          // 188: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),         // 189: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),          // 190: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),         // 191: hedgerow.v1.SpillStatsResponse
-	(*SpillOpenRequest)(nil),           // 192: hedgerow.v1.SpillOpenRequest
-	(*SpillOpenResponse)(nil),          // 193: hedgerow.v1.SpillOpenResponse
-	(*SpillFindRequest)(nil),           // 194: hedgerow.v1.SpillFindRequest
-	(*SpillFindResponse)(nil),          // 195: hedgerow.v1.SpillFindResponse
-	(*SpillAppendRequest)(nil),         // 196: hedgerow.v1.SpillAppendRequest
-	(*SpillAppendResponse)(nil),        // 197: hedgerow.v1.SpillAppendResponse
-	(*SpillFetchRequest)(nil),          // 198: hedgerow.v1.SpillFetchRequest
-	(*SpillFetchResponse)(nil),         // 199: hedgerow.v1.SpillFetchResponse
-	(*SpillFreeRequest)(nil),           // 200: hedgerow.v1.SpillFreeRequest
-	(*SpillFreeResponse)(nil),          // 201: hedgerow.v1.SpillFreeResponse
-	(*BatchReadsRequest)(nil),          // 202: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),         // 203: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),         // 204: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),        // 205: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),         // 206: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),        // 207: hedgerow.v1.BatchClaimsResponse
-	(*RenewClaimsRequest)(nil),         // 208: hedgerow.v1.RenewClaimsRequest
-	(*RenewClaimsResponse)(nil),        // 209: hedgerow.v1.RenewClaimsResponse
-	(*BatchedCall)(nil),                // 210: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),              // 211: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),               // 212: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),              // 213: hedgerow.v1.AttachRequest
-	(*StateHandlers)(nil),              // 214: hedgerow.v1.StateHandlers
-	(*StateHandler)(nil),               // 215: hedgerow.v1.StateHandler
-	(*ActivityHandler)(nil),            // 216: hedgerow.v1.ActivityHandler
-	(*MethodNames)(nil),                // 217: hedgerow.v1.MethodNames
-	(*NamedAlarmHandlers)(nil),         // 218: hedgerow.v1.NamedAlarmHandlers
-	(*NamedAlarmHandler)(nil),          // 219: hedgerow.v1.NamedAlarmHandler
-	(*AttachResponse)(nil),             // 220: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),     // 221: hedgerow.v1.RenewAttachmentRequest
-	(*TaskFailures)(nil),               // 222: hedgerow.v1.TaskFailures
-	(*RenewAttachmentResponse)(nil),    // 223: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                     // 224: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),               // 225: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),     // 226: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),    // 227: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                   // 228: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),            // 229: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                  // 230: hedgerow.v1.StepInput
-	(*ActivityEnd)(nil),                // 231: hedgerow.v1.ActivityEnd
-	(*ActivityFailure)(nil),            // 232: hedgerow.v1.ActivityFailure
-	(*NamedAlarmTimes)(nil),            // 233: hedgerow.v1.NamedAlarmTimes
-	(*NamedAlarmTime)(nil),             // 234: hedgerow.v1.NamedAlarmTime
-	(*StepChange)(nil),                 // 235: hedgerow.v1.StepChange
-	(*ActivityStart)(nil),              // 236: hedgerow.v1.ActivityStart
-	(*NamedAlarmChanges)(nil),          // 237: hedgerow.v1.NamedAlarmChanges
-	(*NamedAlarmChange)(nil),           // 238: hedgerow.v1.NamedAlarmChange
-	(*Rejection)(nil),                  // 239: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),    // 240: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),             // 241: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),   // 242: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),              // 243: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),             // 244: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),       // 245: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),      // 246: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),                // 247: hedgerow.v1.ErrorDetail
-	(*ErrorFacts)(nil),                 // 248: hedgerow.v1.ErrorFacts
-	(*CountQueuedCallsRequest)(nil),    // 249: hedgerow.v1.CountQueuedCallsRequest
-	(*CountQueuedCallsResponse)(nil),   // 250: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxSetupReport)(nil),           // 251: hedgerow.v1.InboxSetupReport
-	(*InboxProblem)(nil),               // 252: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 253: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 254: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 255: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 256: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 257: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 258: hedgerow.v1.RetryQueuedCallsResponse
-	(*ImportQueuedCallsRequest)(nil),   // 259: hedgerow.v1.ImportQueuedCallsRequest
-	(*ImportQueuedCallsResponse)(nil),  // 260: hedgerow.v1.ImportQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 261: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 262: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 263: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 264: hedgerow.v1.LostRecords
-	nil,                                // 265: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 266: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 267: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 268: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 269: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 270: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
-	nil,                                // 271: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 272: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 273: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 274: google.protobuf.Duration
+	(*CountActivitiesRequest)(nil),     // 131: hedgerow.v1.CountActivitiesRequest
+	(*CountActivitiesResponse)(nil),    // 132: hedgerow.v1.CountActivitiesResponse
+	(*ActivityCounts)(nil),             // 133: hedgerow.v1.ActivityCounts
+	(*ListActivitiesRequest)(nil),      // 134: hedgerow.v1.ListActivitiesRequest
+	(*ListActivitiesResponse)(nil),     // 135: hedgerow.v1.ListActivitiesResponse
+	(*RetryActivitiesRequest)(nil),     // 136: hedgerow.v1.RetryActivitiesRequest
+	(*RetryActivitiesResponse)(nil),    // 137: hedgerow.v1.RetryActivitiesResponse
+	(*ChangeActivityRequest)(nil),      // 138: hedgerow.v1.ChangeActivityRequest
+	(*ChangeActivityResponse)(nil),     // 139: hedgerow.v1.ChangeActivityResponse
+	(*AcquireActivitiesRequest)(nil),   // 140: hedgerow.v1.AcquireActivitiesRequest
+	(*ActivityOffer)(nil),              // 141: hedgerow.v1.ActivityOffer
+	(*AcquireActivitiesResponse)(nil),  // 142: hedgerow.v1.AcquireActivitiesResponse
+	(*ActivityAttempt)(nil),            // 143: hedgerow.v1.ActivityAttempt
+	(*FinishActivitiesRequest)(nil),    // 144: hedgerow.v1.FinishActivitiesRequest
+	(*FinishedAttempt)(nil),            // 145: hedgerow.v1.FinishedAttempt
+	(*FinishActivitiesResponse)(nil),   // 146: hedgerow.v1.FinishActivitiesResponse
+	(*RunningStep)(nil),                // 147: hedgerow.v1.RunningStep
+	(*UnreportedNode)(nil),             // 148: hedgerow.v1.UnreportedNode
+	(*ListRunningStepsRequest)(nil),    // 149: hedgerow.v1.ListRunningStepsRequest
+	(*ListRunningStepsResponse)(nil),   // 150: hedgerow.v1.ListRunningStepsResponse
+	(*StepProblem)(nil),                // 151: hedgerow.v1.StepProblem
+	(*FullWorker)(nil),                 // 152: hedgerow.v1.FullWorker
+	(*DeclaredAlarms)(nil),             // 153: hedgerow.v1.DeclaredAlarms
+	(*ChangeAlarmRequest)(nil),         // 154: hedgerow.v1.ChangeAlarmRequest
+	(*ChangeAlarmResponse)(nil),        // 155: hedgerow.v1.ChangeAlarmResponse
+	(*EraseActorRequest)(nil),          // 156: hedgerow.v1.EraseActorRequest
+	(*EraseActorResponse)(nil),         // 157: hedgerow.v1.EraseActorResponse
+	(*SchedulesRequest)(nil),           // 158: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),          // 159: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),             // 160: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                  // 161: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),        // 162: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),       // 163: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),         // 164: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),        // 165: hedgerow.v1.RunScheduleResponse
+	(*RepeatRunRequest)(nil),           // 166: hedgerow.v1.RepeatRunRequest
+	(*RepeatRunResponse)(nil),          // 167: hedgerow.v1.RepeatRunResponse
+	(*SharedSchedulesRequest)(nil),     // 168: hedgerow.v1.SharedSchedulesRequest
+	(*SharedSchedulesResponse)(nil),    // 169: hedgerow.v1.SharedSchedulesResponse
+	(*SharedSchedule)(nil),             // 170: hedgerow.v1.SharedSchedule
+	(*PauseScheduleRequest)(nil),       // 171: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),      // 172: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),      // 173: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),     // 174: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),      // 175: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),     // 176: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),          // 177: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),         // 178: hedgerow.v1.AcquireRunResponse
+	(*AwaitRunsRequest)(nil),           // 179: hedgerow.v1.AwaitRunsRequest
+	(*AwaitRunsResponse)(nil),          // 180: hedgerow.v1.AwaitRunsResponse
+	(*RenewRunRequest)(nil),            // 181: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),           // 182: hedgerow.v1.RenewRunResponse
+	(*RenewRunsRequest)(nil),           // 183: hedgerow.v1.RenewRunsRequest
+	(*RenewRunsResponse)(nil),          // 184: hedgerow.v1.RenewRunsResponse
+	(*RunRenewal)(nil),                 // 185: hedgerow.v1.RunRenewal
+	(*FinishRunRequest)(nil),           // 186: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),          // 187: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),          // 188: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),                // 189: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),         // 190: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),                // 191: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                  // 192: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),           // 193: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),          // 194: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),          // 195: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),         // 196: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),          // 197: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),         // 198: hedgerow.v1.SpillStatsResponse
+	(*SpillOpenRequest)(nil),           // 199: hedgerow.v1.SpillOpenRequest
+	(*SpillOpenResponse)(nil),          // 200: hedgerow.v1.SpillOpenResponse
+	(*SpillFindRequest)(nil),           // 201: hedgerow.v1.SpillFindRequest
+	(*SpillFindResponse)(nil),          // 202: hedgerow.v1.SpillFindResponse
+	(*SpillAppendRequest)(nil),         // 203: hedgerow.v1.SpillAppendRequest
+	(*SpillAppendResponse)(nil),        // 204: hedgerow.v1.SpillAppendResponse
+	(*SpillFetchRequest)(nil),          // 205: hedgerow.v1.SpillFetchRequest
+	(*SpillFetchResponse)(nil),         // 206: hedgerow.v1.SpillFetchResponse
+	(*SpillFreeRequest)(nil),           // 207: hedgerow.v1.SpillFreeRequest
+	(*SpillFreeResponse)(nil),          // 208: hedgerow.v1.SpillFreeResponse
+	(*BatchReadsRequest)(nil),          // 209: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),         // 210: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),         // 211: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),        // 212: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),         // 213: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),        // 214: hedgerow.v1.BatchClaimsResponse
+	(*RenewClaimsRequest)(nil),         // 215: hedgerow.v1.RenewClaimsRequest
+	(*RenewClaimsResponse)(nil),        // 216: hedgerow.v1.RenewClaimsResponse
+	(*BatchedCall)(nil),                // 217: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),              // 218: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),               // 219: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),              // 220: hedgerow.v1.AttachRequest
+	(*StateHandlers)(nil),              // 221: hedgerow.v1.StateHandlers
+	(*StateHandler)(nil),               // 222: hedgerow.v1.StateHandler
+	(*ActivityHandler)(nil),            // 223: hedgerow.v1.ActivityHandler
+	(*MethodNames)(nil),                // 224: hedgerow.v1.MethodNames
+	(*NamedAlarmHandlers)(nil),         // 225: hedgerow.v1.NamedAlarmHandlers
+	(*NamedAlarmHandler)(nil),          // 226: hedgerow.v1.NamedAlarmHandler
+	(*AttachResponse)(nil),             // 227: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),     // 228: hedgerow.v1.RenewAttachmentRequest
+	(*TaskFailures)(nil),               // 229: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),    // 230: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                     // 231: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),               // 232: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),     // 233: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),    // 234: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                   // 235: hedgerow.v1.Delivery
+	(*DeliveredStream)(nil),            // 236: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                  // 237: hedgerow.v1.StepInput
+	(*ActivityEnd)(nil),                // 238: hedgerow.v1.ActivityEnd
+	(*ActivityFailure)(nil),            // 239: hedgerow.v1.ActivityFailure
+	(*NamedAlarmTimes)(nil),            // 240: hedgerow.v1.NamedAlarmTimes
+	(*NamedAlarmTime)(nil),             // 241: hedgerow.v1.NamedAlarmTime
+	(*StepChange)(nil),                 // 242: hedgerow.v1.StepChange
+	(*ActivityStart)(nil),              // 243: hedgerow.v1.ActivityStart
+	(*NamedAlarmChanges)(nil),          // 244: hedgerow.v1.NamedAlarmChanges
+	(*NamedAlarmChange)(nil),           // 245: hedgerow.v1.NamedAlarmChange
+	(*Rejection)(nil),                  // 246: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),    // 247: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),             // 248: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),   // 249: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),              // 250: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),             // 251: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),       // 252: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),      // 253: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),                // 254: hedgerow.v1.ErrorDetail
+	(*ErrorFacts)(nil),                 // 255: hedgerow.v1.ErrorFacts
+	(*CountQueuedCallsRequest)(nil),    // 256: hedgerow.v1.CountQueuedCallsRequest
+	(*CountQueuedCallsResponse)(nil),   // 257: hedgerow.v1.CountQueuedCallsResponse
+	(*InboxSetupReport)(nil),           // 258: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 259: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 260: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 261: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 262: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 263: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 264: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 265: hedgerow.v1.RetryQueuedCallsResponse
+	(*ImportQueuedCallsRequest)(nil),   // 266: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 267: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 268: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 269: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 270: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 271: hedgerow.v1.LostRecords
+	nil,                                // 272: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 273: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 274: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 275: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 276: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 277: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	nil,                                // 278: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 279: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 280: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 281: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	20,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	19,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	14,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	273, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	280, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	10,  // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	9,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	5,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -19992,45 +20553,45 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	13,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	12,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	5,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	274, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	281, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	15,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	16,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	265, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	272, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	18,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	17,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	274, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	281, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	20,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	24,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	273, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	273, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	280, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	280, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	27,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	28,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	24,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	273, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	274, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	273, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	280, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	281, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	280, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	24,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	273, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	273, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	280, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	280, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	24,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	273, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	273, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	280, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	280, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	36,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	273, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	274, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	280, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	281, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	36,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	41,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	273, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	273, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	274, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	280, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	280, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	281, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	53,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	266, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	273, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	56,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	267, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	274, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	58,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	268, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	275, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	61,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	274, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	281, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	59,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	69,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	58,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -20039,7 +20600,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	36,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	36,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	58,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	274, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	281, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	77,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	85,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	83,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -20047,347 +20608,356 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	75,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
 	80,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
 	84,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	247, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	254, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
 	72,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
 	74,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	79,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	85,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	274, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	274, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	274, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	274, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	274, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	274, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	274, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	281, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	281, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	281, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	281, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	281, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	281, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	281, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	100, // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	100, // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	101, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	101, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	274, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	274, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	273, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	281, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	281, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	280, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	101, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	274, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	281, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	101, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	274, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	281, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	110, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	113, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	269, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	276, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
 	120, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
 	121, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	124, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	273, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
-	140, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
+	280, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	147, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
 	127, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
 	36,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
 	124, // 104: hedgerow.v1.GetActorResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
-	146, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
-	140, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
-	141, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
-	144, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
+	153, // 105: hedgerow.v1.GetActorResponse.declared:type_name -> hedgerow.v1.DeclaredAlarms
+	147, // 106: hedgerow.v1.GetActorResponse.running:type_name -> hedgerow.v1.RunningStep
+	148, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	151, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
 	130, // 109: hedgerow.v1.GetActorResponse.activities:type_name -> hedgerow.v1.ActivityStatus
-	273, // 110: hedgerow.v1.ActivityStatus.start_time:type_name -> google.protobuf.Timestamp
-	273, // 111: hedgerow.v1.ActivityStatus.time:type_name -> google.protobuf.Timestamp
-	1,   // 112: hedgerow.v1.ChangeActivityRequest.action:type_name -> hedgerow.v1.ActivityAction
-	130, // 113: hedgerow.v1.ChangeActivityResponse.activity:type_name -> hedgerow.v1.ActivityStatus
-	134, // 114: hedgerow.v1.AcquireActivitiesRequest.offers:type_name -> hedgerow.v1.ActivityOffer
-	274, // 115: hedgerow.v1.AcquireActivitiesRequest.wait:type_name -> google.protobuf.Duration
-	219, // 116: hedgerow.v1.ActivityOffer.handler:type_name -> hedgerow.v1.NamedAlarmHandler
-	136, // 117: hedgerow.v1.AcquireActivitiesResponse.attempts:type_name -> hedgerow.v1.ActivityAttempt
-	274, // 118: hedgerow.v1.AcquireActivitiesResponse.lease:type_name -> google.protobuf.Duration
-	274, // 119: hedgerow.v1.AcquireActivitiesResponse.held_for:type_name -> google.protobuf.Duration
-	24,  // 120: hedgerow.v1.ActivityAttempt.fence:type_name -> hedgerow.v1.Fence
-	138, // 121: hedgerow.v1.FinishActivitiesRequest.attempts:type_name -> hedgerow.v1.FinishedAttempt
-	239, // 122: hedgerow.v1.FinishedAttempt.rejection:type_name -> hedgerow.v1.Rejection
-	274, // 123: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
-	274, // 124: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
-	274, // 125: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
-	274, // 126: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
-	140, // 127: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
-	145, // 128: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
-	141, // 129: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
-	144, // 130: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
-	140, // 131: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
-	274, // 132: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
-	273, // 133: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
-	124, // 134: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
-	124, // 135: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	273, // 136: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
-	153, // 137: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	273, // 138: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	273, // 139: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	154, // 140: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	273, // 141: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	273, // 142: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	273, // 143: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	273, // 144: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	154, // 145: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	154, // 146: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	273, // 147: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
-	154, // 148: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	163, // 149: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
-	153, // 150: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	153, // 151: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	274, // 152: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	274, // 153: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	154, // 154: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	274, // 155: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	170, // 156: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	274, // 157: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	174, // 158: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
-	178, // 159: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	274, // 160: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
-	154, // 161: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	182, // 162: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	274, // 163: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	184, // 164: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	185, // 165: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	185, // 166: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	185, // 167: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	185, // 168: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	182, // 169: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	184, // 170: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	182, // 171: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	184, // 172: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
-	184, // 173: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
-	59,  // 174: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
-	59,  // 175: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
-	210, // 176: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	211, // 177: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	210, // 178: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	211, // 179: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	210, // 180: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	211, // 181: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	88,  // 182: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
-	92,  // 183: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	274, // 184: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
-	212, // 185: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	247, // 186: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	214, // 187: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
-	215, // 188: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
-	218, // 189: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
-	217, // 190: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
-	216, // 191: hedgerow.v1.StateHandler.activities:type_name -> hedgerow.v1.ActivityHandler
-	219, // 192: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	274, // 193: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	224, // 194: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	225, // 195: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	222, // 196: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	270, // 197: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
-	224, // 198: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	274, // 199: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	274, // 200: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	274, // 201: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	271, // 202: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	228, // 203: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	20,  // 204: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	2,   // 205: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	230, // 206: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	229, // 207: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	272, // 208: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	273, // 209: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	233, // 210: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	231, // 211: hedgerow.v1.StepInput.activity_end:type_name -> hedgerow.v1.ActivityEnd
-	232, // 212: hedgerow.v1.ActivityEnd.failure:type_name -> hedgerow.v1.ActivityFailure
-	234, // 213: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	237, // 214: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	236, // 215: hedgerow.v1.StepChange.started_activities:type_name -> hedgerow.v1.ActivityStart
-	238, // 216: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	241, // 217: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	239, // 218: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	235, // 219: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	235, // 220: hedgerow.v1.DeliveryResult.change_with_activities:type_name -> hedgerow.v1.StepChange
-	20,  // 221: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	264, // 222: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	239, // 223: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	248, // 224: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	253, // 225: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	253, // 226: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	251, // 227: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	252, // 228: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	256, // 229: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	273, // 230: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	256, // 231: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	262, // 232: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	3,   // 233: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	23,  // 234: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	26,  // 235: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	30,  // 236: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	32,  // 237: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	34,  // 238: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	39,  // 239: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	37,  // 240: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	42,  // 241: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	44,  // 242: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	46,  // 243: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	48,  // 244: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	50,  // 245: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	52,  // 246: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	55,  // 247: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	60,  // 248: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	63,  // 249: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	65,  // 250: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	67,  // 251: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	70,  // 252: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	21,  // 253: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	72,  // 254: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	74,  // 255: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	76,  // 256: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	79,  // 257: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	81,  // 258: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	86,  // 259: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	88,  // 260: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	90,  // 261: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	92,  // 262: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	94,  // 263: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	96,  // 264: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	98,  // 265: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	102, // 266: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	104, // 267: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	106, // 268: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	108, // 269: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	111, // 270: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	114, // 271: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	116, // 272: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	118, // 273: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	122, // 274: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	125, // 275: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	151, // 276: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	155, // 277: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	157, // 278: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	164, // 279: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	166, // 280: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	168, // 281: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	170, // 282: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	174, // 283: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	179, // 284: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	181, // 285: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	186, // 286: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	188, // 287: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	190, // 288: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	192, // 289: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	194, // 290: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	196, // 291: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	198, // 292: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	200, // 293: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	202, // 294: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	204, // 295: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	206, // 296: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	213, // 297: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	221, // 298: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	226, // 299: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	240, // 300: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	243, // 301: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	245, // 302: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	172, // 303: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	176, // 304: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	159, // 305: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	161, // 306: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	128, // 307: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	142, // 308: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
-	147, // 309: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	149, // 310: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	133, // 311: hedgerow.v1.ActorService.AcquireActivities:input_type -> hedgerow.v1.AcquireActivitiesRequest
-	137, // 312: hedgerow.v1.ActorService.FinishActivities:input_type -> hedgerow.v1.FinishActivitiesRequest
-	131, // 313: hedgerow.v1.ActorService.ChangeActivity:input_type -> hedgerow.v1.ChangeActivityRequest
-	249, // 314: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	254, // 315: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	257, // 316: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	261, // 317: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	259, // 318: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	4,   // 319: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	25,  // 320: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	29,  // 321: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	31,  // 322: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	33,  // 323: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	35,  // 324: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	40,  // 325: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	38,  // 326: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	43,  // 327: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	45,  // 328: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	47,  // 329: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	49,  // 330: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	51,  // 331: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	54,  // 332: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	57,  // 333: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	62,  // 334: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	64,  // 335: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	66,  // 336: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	68,  // 337: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	71,  // 338: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	22,  // 339: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	73,  // 340: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	75,  // 341: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	78,  // 342: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	80,  // 343: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	82,  // 344: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	87,  // 345: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	89,  // 346: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	91,  // 347: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	93,  // 348: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	95,  // 349: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	97,  // 350: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	99,  // 351: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	103, // 352: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	105, // 353: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	107, // 354: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	109, // 355: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	112, // 356: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	115, // 357: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	117, // 358: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	119, // 359: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	123, // 360: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	126, // 361: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	152, // 362: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	156, // 363: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	158, // 364: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	165, // 365: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	167, // 366: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	169, // 367: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	171, // 368: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	175, // 369: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	180, // 370: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	183, // 371: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	187, // 372: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	189, // 373: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	191, // 374: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	193, // 375: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	195, // 376: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	197, // 377: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	199, // 378: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	201, // 379: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	203, // 380: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	205, // 381: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	207, // 382: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	220, // 383: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	223, // 384: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	227, // 385: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	242, // 386: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	244, // 387: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	246, // 388: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	173, // 389: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	177, // 390: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	160, // 391: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	162, // 392: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	129, // 393: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	143, // 394: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
-	148, // 395: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	150, // 396: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	135, // 397: hedgerow.v1.ActorService.AcquireActivities:output_type -> hedgerow.v1.AcquireActivitiesResponse
-	139, // 398: hedgerow.v1.ActorService.FinishActivities:output_type -> hedgerow.v1.FinishActivitiesResponse
-	132, // 399: hedgerow.v1.ActorService.ChangeActivity:output_type -> hedgerow.v1.ChangeActivityResponse
-	250, // 400: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	255, // 401: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	258, // 402: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	263, // 403: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	260, // 404: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	319, // [319:405] is the sub-list for method output_type
-	233, // [233:319] is the sub-list for method input_type
-	233, // [233:233] is the sub-list for extension type_name
-	233, // [233:233] is the sub-list for extension extendee
-	0,   // [0:233] is the sub-list for field type_name
+	280, // 110: hedgerow.v1.ActivityStatus.start_time:type_name -> google.protobuf.Timestamp
+	280, // 111: hedgerow.v1.ActivityStatus.time:type_name -> google.protobuf.Timestamp
+	133, // 112: hedgerow.v1.CountActivitiesResponse.names:type_name -> hedgerow.v1.ActivityCounts
+	281, // 113: hedgerow.v1.ActivityCounts.longest_wait:type_name -> google.protobuf.Duration
+	130, // 114: hedgerow.v1.ListActivitiesResponse.activities:type_name -> hedgerow.v1.ActivityStatus
+	1,   // 115: hedgerow.v1.ChangeActivityRequest.action:type_name -> hedgerow.v1.ActivityAction
+	130, // 116: hedgerow.v1.ChangeActivityResponse.activity:type_name -> hedgerow.v1.ActivityStatus
+	141, // 117: hedgerow.v1.AcquireActivitiesRequest.offers:type_name -> hedgerow.v1.ActivityOffer
+	281, // 118: hedgerow.v1.AcquireActivitiesRequest.wait:type_name -> google.protobuf.Duration
+	226, // 119: hedgerow.v1.ActivityOffer.handler:type_name -> hedgerow.v1.NamedAlarmHandler
+	143, // 120: hedgerow.v1.AcquireActivitiesResponse.attempts:type_name -> hedgerow.v1.ActivityAttempt
+	281, // 121: hedgerow.v1.AcquireActivitiesResponse.lease:type_name -> google.protobuf.Duration
+	281, // 122: hedgerow.v1.AcquireActivitiesResponse.held_for:type_name -> google.protobuf.Duration
+	24,  // 123: hedgerow.v1.ActivityAttempt.fence:type_name -> hedgerow.v1.Fence
+	145, // 124: hedgerow.v1.FinishActivitiesRequest.attempts:type_name -> hedgerow.v1.FinishedAttempt
+	246, // 125: hedgerow.v1.FinishedAttempt.rejection:type_name -> hedgerow.v1.Rejection
+	281, // 126: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
+	281, // 127: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
+	281, // 128: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
+	281, // 129: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
+	147, // 130: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
+	152, // 131: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
+	148, // 132: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
+	151, // 133: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
+	147, // 134: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
+	281, // 135: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
+	280, // 136: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	124, // 137: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
+	124, // 138: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
+	280, // 139: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	160, // 140: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	280, // 141: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	280, // 142: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	161, // 143: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	280, // 144: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	280, // 145: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	280, // 146: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	280, // 147: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	161, // 148: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	161, // 149: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	280, // 150: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	161, // 151: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	170, // 152: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
+	160, // 153: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	160, // 154: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	281, // 155: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	281, // 156: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	161, // 157: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	281, // 158: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	177, // 159: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
+	281, // 160: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	181, // 161: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
+	185, // 162: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
+	281, // 163: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	161, // 164: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	189, // 165: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	281, // 166: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	191, // 167: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	192, // 168: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	192, // 169: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	192, // 170: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	192, // 171: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	189, // 172: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	191, // 173: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	189, // 174: hedgerow.v1.SpillOpenRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	191, // 175: hedgerow.v1.SpillOpenResponse.store:type_name -> hedgerow.v1.SpillStatus
+	191, // 176: hedgerow.v1.SpillFindResponse.store:type_name -> hedgerow.v1.SpillStatus
+	59,  // 177: hedgerow.v1.SpillAppendRequest.records:type_name -> hedgerow.v1.ByteBatch
+	59,  // 178: hedgerow.v1.SpillFetchResponse.records:type_name -> hedgerow.v1.ByteBatch
+	217, // 179: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	218, // 180: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	217, // 181: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	218, // 182: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	217, // 183: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	218, // 184: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	88,  // 185: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
+	92,  // 186: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
+	281, // 187: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	219, // 188: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	254, // 189: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	221, // 190: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
+	222, // 191: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
+	225, // 192: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
+	224, // 193: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
+	223, // 194: hedgerow.v1.StateHandler.activities:type_name -> hedgerow.v1.ActivityHandler
+	226, // 195: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
+	281, // 196: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	231, // 197: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	232, // 198: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	229, // 199: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	277, // 200: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	231, // 201: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	281, // 202: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	281, // 203: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	281, // 204: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	278, // 205: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	235, // 206: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	20,  // 207: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	2,   // 208: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	237, // 209: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	236, // 210: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	279, // 211: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	280, // 212: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	240, // 213: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	238, // 214: hedgerow.v1.StepInput.activity_end:type_name -> hedgerow.v1.ActivityEnd
+	239, // 215: hedgerow.v1.ActivityEnd.failure:type_name -> hedgerow.v1.ActivityFailure
+	241, // 216: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	244, // 217: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	243, // 218: hedgerow.v1.StepChange.started_activities:type_name -> hedgerow.v1.ActivityStart
+	245, // 219: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	248, // 220: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	246, // 221: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	242, // 222: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	242, // 223: hedgerow.v1.DeliveryResult.change_with_activities:type_name -> hedgerow.v1.StepChange
+	20,  // 224: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	271, // 225: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	246, // 226: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	255, // 227: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	260, // 228: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	260, // 229: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	258, // 230: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	259, // 231: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	263, // 232: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	280, // 233: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	263, // 234: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	269, // 235: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	3,   // 236: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	23,  // 237: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	26,  // 238: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	30,  // 239: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	32,  // 240: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	34,  // 241: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	39,  // 242: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	37,  // 243: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	42,  // 244: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	44,  // 245: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	46,  // 246: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	48,  // 247: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	50,  // 248: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	52,  // 249: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	55,  // 250: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	60,  // 251: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	63,  // 252: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	65,  // 253: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	67,  // 254: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	70,  // 255: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	21,  // 256: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	72,  // 257: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	74,  // 258: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	76,  // 259: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	79,  // 260: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	81,  // 261: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	86,  // 262: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	88,  // 263: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	90,  // 264: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	92,  // 265: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	94,  // 266: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	96,  // 267: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	98,  // 268: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	102, // 269: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	104, // 270: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	106, // 271: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	108, // 272: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	111, // 273: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	114, // 274: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	116, // 275: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	118, // 276: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	122, // 277: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	125, // 278: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	158, // 279: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	162, // 280: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	164, // 281: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	171, // 282: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	173, // 283: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	175, // 284: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	177, // 285: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	181, // 286: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	186, // 287: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	188, // 288: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	193, // 289: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	195, // 290: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	197, // 291: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	199, // 292: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	201, // 293: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	203, // 294: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	205, // 295: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	207, // 296: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	209, // 297: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	211, // 298: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	213, // 299: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	220, // 300: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	228, // 301: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	233, // 302: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	247, // 303: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	250, // 304: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	252, // 305: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	179, // 306: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	183, // 307: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	166, // 308: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	168, // 309: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	128, // 310: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	149, // 311: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
+	154, // 312: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	156, // 313: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	140, // 314: hedgerow.v1.ActorService.AcquireActivities:input_type -> hedgerow.v1.AcquireActivitiesRequest
+	144, // 315: hedgerow.v1.ActorService.FinishActivities:input_type -> hedgerow.v1.FinishActivitiesRequest
+	138, // 316: hedgerow.v1.ActorService.ChangeActivity:input_type -> hedgerow.v1.ChangeActivityRequest
+	131, // 317: hedgerow.v1.ActorService.CountActivities:input_type -> hedgerow.v1.CountActivitiesRequest
+	134, // 318: hedgerow.v1.ActorService.ListActivities:input_type -> hedgerow.v1.ListActivitiesRequest
+	136, // 319: hedgerow.v1.ActorService.RetryActivities:input_type -> hedgerow.v1.RetryActivitiesRequest
+	256, // 320: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	261, // 321: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	264, // 322: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	268, // 323: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	266, // 324: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	4,   // 325: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	25,  // 326: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	29,  // 327: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	31,  // 328: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	33,  // 329: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	35,  // 330: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	40,  // 331: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	38,  // 332: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	43,  // 333: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	45,  // 334: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	47,  // 335: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	49,  // 336: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	51,  // 337: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	54,  // 338: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	57,  // 339: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	62,  // 340: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	64,  // 341: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	66,  // 342: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	68,  // 343: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	71,  // 344: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	22,  // 345: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	73,  // 346: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	75,  // 347: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	78,  // 348: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	80,  // 349: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	82,  // 350: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	87,  // 351: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	89,  // 352: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	91,  // 353: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	93,  // 354: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	95,  // 355: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	97,  // 356: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	99,  // 357: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	103, // 358: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	105, // 359: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	107, // 360: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	109, // 361: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	112, // 362: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	115, // 363: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	117, // 364: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	119, // 365: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	123, // 366: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	126, // 367: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	159, // 368: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	163, // 369: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	165, // 370: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	172, // 371: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	174, // 372: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	176, // 373: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	178, // 374: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	182, // 375: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	187, // 376: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	190, // 377: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	194, // 378: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	196, // 379: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	198, // 380: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	200, // 381: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	202, // 382: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	204, // 383: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	206, // 384: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	208, // 385: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	210, // 386: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	212, // 387: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	214, // 388: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	227, // 389: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	230, // 390: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	234, // 391: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	249, // 392: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	251, // 393: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	253, // 394: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	180, // 395: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	184, // 396: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	167, // 397: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	169, // 398: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	129, // 399: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	150, // 400: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
+	155, // 401: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	157, // 402: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	142, // 403: hedgerow.v1.ActorService.AcquireActivities:output_type -> hedgerow.v1.AcquireActivitiesResponse
+	146, // 404: hedgerow.v1.ActorService.FinishActivities:output_type -> hedgerow.v1.FinishActivitiesResponse
+	139, // 405: hedgerow.v1.ActorService.ChangeActivity:output_type -> hedgerow.v1.ChangeActivityResponse
+	132, // 406: hedgerow.v1.ActorService.CountActivities:output_type -> hedgerow.v1.CountActivitiesResponse
+	135, // 407: hedgerow.v1.ActorService.ListActivities:output_type -> hedgerow.v1.ListActivitiesResponse
+	137, // 408: hedgerow.v1.ActorService.RetryActivities:output_type -> hedgerow.v1.RetryActivitiesResponse
+	257, // 409: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	262, // 410: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	265, // 411: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	270, // 412: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	267, // 413: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	325, // [325:414] is the sub-list for method output_type
+	236, // [236:325] is the sub-list for method input_type
+	236, // [236:236] is the sub-list for extension type_name
+	236, // [236:236] is the sub-list for extension extendee
+	0,   // [0:236] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -20461,7 +21031,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[122].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[123].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[126].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[135].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[142].OneofWrappers = []any{
 		(*FinishedAttempt_Result)(nil),
 		(*FinishedAttempt_Failure)(nil),
 		(*FinishedAttempt_Rejection)(nil),
@@ -20469,60 +21039,60 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*FinishedAttempt_Refused)(nil),
 		(*FinishedAttempt_Crashed)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[144].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{
 		(*ChangeAlarmRequest_Retry)(nil),
 		(*ChangeAlarmRequest_Set)(nil),
 		(*ChangeAlarmRequest_Cancel)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[146].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[147].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[150].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[151].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[153].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[154].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[156].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[167].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[171].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[176].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[179].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[181].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[182].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[195].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[208].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[157].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[158].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[161].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[163].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[174].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[178].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[183].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[186].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[188].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[189].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[215].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[210].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[212].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[216].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[217].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[220].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[222].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[225].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[219].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[223].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[224].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[227].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[228].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[229].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[234].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[235].OneofWrappers = []any{
 		(*ActivityEnd_Result)(nil),
 		(*ActivityEnd_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[235].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[238].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[239].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[242].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[245].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[246].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[247].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[251].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[253].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[254].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[258].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[261].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[265].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   270,
+			NumMessages:   277,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

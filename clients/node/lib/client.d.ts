@@ -6292,12 +6292,248 @@ type ActivityStatus = Message<"hedgerow.v1.ActivityStatus"> & {
      * @generated from field: string worker = 10;
      */
     worker: string;
+    /**
+     * Whether its next attempt or step has been due for over 10 seconds.
+     *
+     * @generated from field: bool is_late = 11;
+     */
+    isLate: boolean;
+    /**
+     * How its attempts have ended, while it waits for its step. `result`: that step is `done`. Otherwise the `reason` that
+     * `failed` gets. Empty if no step is pending.
+     *
+     * @generated from field: string outcome = 12;
+     */
+    outcome: string;
+    /**
+     * Why the phase is `failed`; otherwise empty. `attempts`: ten have failed, and they go on. `crashes`: its attempts kept
+     * killing their workers. `unhandled`: it was rejected or has had its last attempt, and declares no `failed`. `step`: its
+     * `done` or `failed` keeps failing. `invalid`: its stored value is damaged.
+     *
+     * @generated from field: string cause = 13;
+     */
+    cause: string;
 };
 /**
  * Describes the message hedgerow.v1.ActivityStatus.
  * Use `create(ActivityStatusSchema)` to create a new message.
  */
 declare const ActivityStatusSchema: GenMessage<ActivityStatus>;
+/**
+ * @generated from message hedgerow.v1.CountActivitiesRequest
+ */
+type CountActivitiesRequest = Message<"hedgerow.v1.CountActivitiesRequest"> & {};
+/**
+ * Describes the message hedgerow.v1.CountActivitiesRequest.
+ * Use `create(CountActivitiesRequestSchema)` to create a new message.
+ */
+declare const CountActivitiesRequestSchema: GenMessage<CountActivitiesRequest>;
+/**
+ * @generated from message hedgerow.v1.CountActivitiesResponse
+ */
+type CountActivitiesResponse = Message<"hedgerow.v1.CountActivitiesResponse"> & {
+    /**
+     * One element for each name that has activities or workers, sorted by prefix and name.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityCounts names = 1;
+     */
+    names: ActivityCounts[];
+    /**
+     * Whether the counts are too low, since the leader has not read all activities.
+     *
+     * @generated from field: bool partial = 2;
+     */
+    partial: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.CountActivitiesResponse.
+ * Use `create(CountActivitiesResponseSchema)` to create a new message.
+ */
+declare const CountActivitiesResponseSchema: GenMessage<CountActivitiesResponse>;
+/**
+ * The unfinished activities of one name under one state prefix.
+ *
+ * @generated from message hedgerow.v1.ActivityCounts
+ */
+type ActivityCounts = Message<"hedgerow.v1.ActivityCounts"> & {
+    /**
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * @generated from field: string name = 2;
+     */
+    name: string;
+    /**
+     * These five count the phases of ActivityStatus.
+     *
+     * @generated from field: uint32 waiting = 3;
+     */
+    waiting: number;
+    /**
+     * @generated from field: uint32 running = 4;
+     */
+    running: number;
+    /**
+     * @generated from field: uint32 retrying = 5;
+     */
+    retrying: number;
+    /**
+     * @generated from field: uint32 ending = 6;
+     */
+    ending: number;
+    /**
+     * @generated from field: uint32 failed = 7;
+     */
+    failed: number;
+    /**
+     * Number of activities whose attempt has been due for over 10 seconds.
+     *
+     * @generated from field: uint32 late = 8;
+     */
+    late: number;
+    /**
+     * Number of activities whose `done` or `failed` has been due for over 10 seconds.
+     *
+     * @generated from field: uint32 late_ending = 9;
+     */
+    lateEnding: number;
+    /**
+     * Number of processes that declare the name.
+     *
+     * @generated from field: uint32 workers = 10;
+     */
+    workers: number;
+    /**
+     * The longest time for which an attempt has been due. Absent if none is due.
+     *
+     * @generated from field: google.protobuf.Duration longest_wait = 11;
+     */
+    longestWait?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.ActivityCounts.
+ * Use `create(ActivityCountsSchema)` to create a new message.
+ */
+declare const ActivityCountsSchema: GenMessage<ActivityCounts>;
+/**
+ * @generated from message hedgerow.v1.ListActivitiesRequest
+ */
+type ListActivitiesRequest = Message<"hedgerow.v1.ListActivitiesRequest"> & {
+    /**
+     * Only the activities of keys that begin with this text. Empty: all.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Only the activities of this name. Empty: all.
+     *
+     * @generated from field: string name = 2;
+     */
+    name: string;
+    /**
+     * Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`. Empty: all.
+     *
+     * @generated from field: repeated string phases = 3;
+     */
+    phases: string[];
+    /**
+     * `next` of the previous page. Empty: the first page.
+     *
+     * @generated from field: string after = 4;
+     */
+    after: string;
+    /**
+     * Maximum activities in the response, at most 1,000. 0: 100.
+     *
+     * @generated from field: uint32 limit = 5;
+     */
+    limit: number;
+};
+/**
+ * Describes the message hedgerow.v1.ListActivitiesRequest.
+ * Use `create(ListActivitiesRequestSchema)` to create a new message.
+ */
+declare const ListActivitiesRequestSchema: GenMessage<ListActivitiesRequest>;
+/**
+ * @generated from message hedgerow.v1.ListActivitiesResponse
+ */
+type ListActivitiesResponse = Message<"hedgerow.v1.ListActivitiesResponse"> & {
+    /**
+     * A page may be short or empty although more pages follow.
+     *
+     * @generated from field: repeated hedgerow.v1.ActivityStatus activities = 1;
+     */
+    activities: ActivityStatus[];
+    /**
+     * Pass this as `after` for the next page. Empty: this is the last page.
+     *
+     * @generated from field: string next = 2;
+     */
+    next: string;
+};
+/**
+ * Describes the message hedgerow.v1.ListActivitiesResponse.
+ * Use `create(ListActivitiesResponseSchema)` to create a new message.
+ */
+declare const ListActivitiesResponseSchema: GenMessage<ListActivitiesResponse>;
+/**
+ * @generated from message hedgerow.v1.RetryActivitiesRequest
+ */
+type RetryActivitiesRequest = Message<"hedgerow.v1.RetryActivitiesRequest"> & {
+    /**
+     * Only the activities of keys that begin with this text, which must end with `/` or `:`, or be a state prefix. Empty: all.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Only the activities of this name. Empty: all.
+     *
+     * @generated from field: string name = 2;
+     */
+    name: string;
+    /**
+     * `next` of the previous page. Empty: the first page.
+     *
+     * @generated from field: string after = 3;
+     */
+    after: string;
+    /**
+     * Allows a `prefix` with any ending. Then `orders/1` includes `orders/10`.
+     *
+     * @generated from field: bool partial = 4;
+     */
+    partial: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.RetryActivitiesRequest.
+ * Use `create(RetryActivitiesRequestSchema)` to create a new message.
+ */
+declare const RetryActivitiesRequestSchema: GenMessage<RetryActivitiesRequest>;
+/**
+ * @generated from message hedgerow.v1.RetryActivitiesResponse
+ */
+type RetryActivitiesResponse = Message<"hedgerow.v1.RetryActivitiesResponse"> & {
+    /**
+     * Number of activities that this call has made due.
+     *
+     * @generated from field: uint32 retried = 1;
+     */
+    retried: number;
+    /**
+     * Pass this as `after` for the next page. Empty: this is the last page.
+     *
+     * @generated from field: string next = 2;
+     */
+    next: string;
+};
+/**
+ * Describes the message hedgerow.v1.RetryActivitiesResponse.
+ * Use `create(RetryActivitiesResponseSchema)` to create a new message.
+ */
+declare const RetryActivitiesResponseSchema: GenMessage<RetryActivitiesResponse>;
 /**
  * @generated from message hedgerow.v1.ChangeActivityRequest
  */
@@ -11725,6 +11961,38 @@ declare const ActorService: GenService<{
         input: typeof ChangeActivityRequestSchema;
         output: typeof ChangeActivityResponseSchema;
     };
+    /**
+     * Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.CountActivities
+     */
+    countActivities: {
+        methodKind: "unary";
+        input: typeof CountActivitiesRequestSchema;
+        output: typeof CountActivitiesResponseSchema;
+    };
+    /**
+     * Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+     * prefix. Since 0.12.0.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.ListActivities
+     */
+    listActivities: {
+        methodKind: "unary";
+        input: typeof ListActivitiesRequestSchema;
+        output: typeof ListActivitiesResponseSchema;
+    };
+    /**
+     * Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+     * `rw` for the prefix. Since 0.12.0.
+     *
+     * @generated from rpc hedgerow.v1.ActorService.RetryActivities
+     */
+    retryActivities: {
+        methodKind: "unary";
+        input: typeof RetryActivitiesRequestSchema;
+        output: typeof RetryActivitiesResponseSchema;
+    };
 }>;
 /**
  * An operator's view of the queued calls, which services commit to the inbox in their own transactions.
@@ -12425,5 +12693,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ConnectedClient;
 
-export { AcquireActivitiesRequestSchema, AcquireActivitiesResponseSchema, AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActivityAction, ActivityActionSchema, ActivityAttemptSchema, ActivityEndSchema, ActivityFailureSchema, ActivityHandlerSchema, ActivityOfferSchema, ActivityStartSchema, ActivityStatusSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeActivityRequestSchema, ChangeActivityResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishActivitiesRequestSchema, FinishActivitiesResponseSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, FinishedAttemptSchema, FullWorkerSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, ListRunningStepsRequestSchema, ListRunningStepsResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, RunningStepSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StepProblemSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, UnreportedNodeSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
-export type { AcquireActivitiesRequest, AcquireActivitiesResponse, AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, ActivityAttempt, ActivityEnd, ActivityFailure, ActivityHandler, ActivityOffer, ActivityStart, ActivityStatus, Actor, ActorCalls, ActorEraser, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmInfo, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeActivityRequest, ChangeActivityResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishActivitiesRequest, FinishActivitiesResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, FinishedAttempt, FullWorker, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallInfo, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, RunningStep, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInfo, StepInput, StepProblem, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UnreportedNode, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };
+export { AcquireActivitiesRequestSchema, AcquireActivitiesResponseSchema, AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, ActivityAction, ActivityActionSchema, ActivityAttemptSchema, ActivityCountsSchema, ActivityEndSchema, ActivityFailureSchema, ActivityHandlerSchema, ActivityOfferSchema, ActivityStartSchema, ActivityStatusSchema, ActorService, AddStatePrefixRequestSchema, AddStatePrefixResponseSchema, AlarmCountsRequestSchema, AlarmCountsResponseSchema, AlarmPhase, AlarmPhaseSchema, AlarmStatusSchema, AlarmsRequestSchema, AlarmsResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, AwaitRunsRequestSchema, AwaitRunsResponseSchema, AwaitStreamsRequestSchema, AwaitStreamsResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, ByteBatchSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ChangeActivityRequestSchema, ChangeActivityResponseSchema, ChangeAlarmRequestSchema, ChangeAlarmResponseSchema, ChangeFeedRequestSchema, ChangeFeedResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, CloseStreamRequestSchema, CloseStreamResponseSchema, ClusterReportSchema, CountActivitiesRequestSchema, CountActivitiesResponseSchema, CountQueuedCallsRequestSchema, CountQueuedCallsResponseSchema, CutLinkSchema, DeclaredAlarmsSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveredStreamSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, DiscardQueuedCallsRequestSchema, DiscardQueuedCallsResponseSchema, EntrySchema, EraseActorRequestSchema, EraseActorResponseSchema, ErrorDetailSchema, ErrorFactsSchema, FeedFailureSchema, FeedItemSchema, FeedItemsOpenedSchema, FenceSchema, FinishActivitiesRequestSchema, FinishActivitiesResponseSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, FinishedAttemptSchema, FullWorkerSchema, GetActorRequestSchema, GetActorResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HandlerGapSchema, HedgerowError, HedgerowService, ImportQueuedCallsRequestSchema, ImportQueuedCallsResponseSchema, InboxProblemSchema, InboxService, InboxSetupReportSchema, Integer, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, LateAlarmCauseSchema, ListActivitiesRequestSchema, ListActivitiesResponseSchema, ListQueuedCallsRequestSchema, ListQueuedCallsResponseSchema, ListRequestSchema, ListResponseSchema, ListRunningStepsRequestSchema, ListRunningStepsResponseSchema, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberStatusSchema, MethodNamesSchema, NamedAlarmChangeSchema, NamedAlarmChangesSchema, NamedAlarmHandlerSchema, NamedAlarmHandlersSchema, NamedAlarmTimeSchema, NamedAlarmTimesSchema, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OpenStreamRequestSchema, OpenStreamResponseSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, PrefixAlarmsSchema, PrefixWorkersSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PublishRequestSchema, PublishResponseSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, QueuedCallCountsSchema, QueuedCallIdsSchema, QueuedCallStatusSchema, ReadStreamRequestSchema, ReadStreamResponseSchema, Rejected, RejectionSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RemoveStatePrefixRequestSchema, RemoveStatePrefixResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewClaimsRequestSchema, RenewClaimsResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RenewRunsRequestSchema, RenewRunsResponseSchema, RepeatRunRequestSchema, RepeatRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RetryActivitiesRequestSchema, RetryActivitiesResponseSchema, RetryAlarmsRequestSchema, RetryAlarmsResponseSchema, RetryQueuedCallsRequestSchema, RetryQueuedCallsResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunRenewalSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunService, RunStatusSchema, RunningStepSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleService, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerOnceRequestSchema, SendToOwnerOnceResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SharedScheduleSchema, SharedSchedulesRequestSchema, SharedSchedulesResponseSchema, SkippedKeysSchema, SpillAppendRequestSchema, SpillAppendResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillFetchRequestSchema, SpillFetchResponseSchema, SpillFindRequestSchema, SpillFindResponseSchema, SpillFreeRequestSchema, SpillFreeResponseSchema, SpillLimitsSchema, SpillOpenRequestSchema, SpillOpenResponseSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StateHandlerSchema, StateHandlersSchema, StateHistoryTimesSchema, StatePrefixesRequestSchema, StatePrefixesResponseSchema, StatusRequestSchema, StatusResponseSchema, StepChangeSchema, StepDownRequestSchema, StepDownResponseSchema, StepInputSchema, StepProblemSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamMembersSchema, StreamPartSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, SubscribeRequestSchema, SubscribeResponseSchema, TaskFailuresSchema, TopicMessageSchema, TransactRequestSchema, TransactResponseSchema, UnreportedNodeSchema, VersionWorkersSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchFeedRequestSchema, WatchFeedResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, WorkerReportSchema, WriteStreamRequestSchema, WriteStreamResponseSchema, actor, attach, connect, createClient, file_hedgerow_v1_hedgerow, jsonOf, keyState, method, queueFunctionName, queuedCall, silentLogger, textOf };
+export type { AcquireActivitiesRequest, AcquireActivitiesResponse, AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, ActivityAttempt, ActivityCounts, ActivityEnd, ActivityFailure, ActivityHandler, ActivityOffer, ActivityStart, ActivityStatus, Actor, ActorCalls, ActorEraser, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmHandler, AlarmInfo, AlarmStatus, AlarmsRequest, AlarmsResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedClient, AttachedSharder, AttachedStreamContext, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastOptions, BroadcastReply, BroadcastRequest, BroadcastResponse, ByteBatch, Bytes, CancelWaitRequest, CancelWaitResponse, ChangeActivityRequest, ChangeActivityResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClientSpillStore, ClientSpillWriter, CloseStreamRequest, CloseStreamResponse, Cluster, ClusterMember, ClusterReport, ClusterSemaphore, ConnectOptions, ConnectTls, ConnectedClient, CountActivitiesRequest, CountActivitiesResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, CutLink, DeclaredAlarms, DeclaredSchedule, DeleteOptions, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeliveredStream, Delivery, DeliveryResult, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, Entry, EraseActorRequest, EraseActorResponse, ErasedActor, ErrorCode, ErrorDetail, ErrorFacts, FeedFailure, FeedItem, FeedItemsOpened, Fence, FinishActivitiesRequest, FinishActivitiesResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, FinishedAttempt, FullWorker, GetActorRequest, GetActorResponse, GetOptions, GetRequest, GetResponse, Grants, Handler, HandlerContext, HandlerFailure, HandlerGap, HandlerReply, HedgerowClient, HeldLock, HeldPermit, ImportQueuedCallsRequest, ImportQueuedCallsResponse, InboxProblem, InboxSetupReport, KeyCondition, KeyContext, KeyHandler, KeyHistory, KeyInfo, KeyOwners, KeyPage, KeyPrefix, KeyPut, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, KeysRequest, KeysResponse, LateAlarmCause, LeaderHint, LeaderStreamContext, LeaderTerm, Lifetime, ListActivitiesRequest, ListActivitiesResponse, ListOptions, ListPage, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberInfo, MemberStatus, MembersObserver, MessageContext, MessageHandler, MethodNames, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NamedAlarmChange, NamedAlarmChanges, NamedAlarmHandler, NamedAlarmHandlers, NamedAlarmTime, NamedAlarmTimes, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, ObserveOptions, ObserveOwnedOptions, OpenStreamRequest, OpenStreamResponse, OwnedChange, OwnedKey, OwnedObserver, OwnerRequest, OwnerResponse, PageOptions, PauseScheduleRequest, PauseScheduleResponse, PeerStateName, PermitOptions, PrefixAlarms, PrefixDeleteOptions, PrefixWatchOptions, PrefixWorkers, ProcessLimits, ProcessRoles, ProcessStatus, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutOptions, PutRequest, PutResponse, PutResult, QueuedCall, QueuedCallCounts, QueuedCallIds, QueuedCallInfo, QueuedCallStatus, QueuedCalls, ReadLimit, ReadStreamRequest, ReadStreamResponse, Rejection$1 as Rejection, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewClaimsRequest, RenewClaimsResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryActivitiesRequest, RetryActivitiesResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunInfo, RunOutcome, RunRenewal, RunScheduleRequest, RunScheduleResponse, RunStatus, RunningStep, ScheduleInfo, ScheduleOptions, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, ScheduledJob, ScheduledRun, SchedulesRequest, SchedulesResponse, Semaphore, SendContext, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerOptions, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardView, ShardsRequest, ShardsResponse, SharedSchedule, SharedSchedulesRequest, SharedSchedulesResponse, SkippedKeys, SpillAppendRequest, SpillAppendResponse, SpillBatch, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillLimits$1 as SpillLimits, SpillOpenRequest, SpillOpenResponse, SpillReadOptions, SpillReadRequest, SpillReadResponse, SpillReader, SpillStats, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, SpillWriter, StateHandler, StateHandlers, StateHistoryTimes, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepChange, StepDownRequest, StepDownResponse, StepInfo, StepInput, StepProblem, StoredEntry, StreamBroadcastOpen, StreamBroadcastOptions, StreamBroadcastRequest, StreamBroadcastResponse, StreamContext, StreamFailure, StreamHandler, StreamInput, StreamMembers, StreamOptions, StreamPart, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, Subscription, TaskFailures, Tier, TierStats, TopicMessage$1 as TopicMessage, TransactRequest, TransactResponse, Transaction, TransactionOptions, UnreportedNode, UpdateOptions, UpdateResult, ValueChange, VersionPage, VersionWorkers, WatchAttachmentRequest, WatchAttachmentResponse, WatchBatch, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchOptions, WatchPrefixRequest, WatchPrefixResponse, WorkerReport, WriteStreamRequest, WriteStreamResponse };

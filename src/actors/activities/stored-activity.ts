@@ -158,7 +158,7 @@ export function failureOf(activity: StoredActivity): FailedActivity | undefined 
   return { reason, message: error, code, hasBegun: begun, attempts };
 }
 
-const INVALID_ACTIVITY = "the stored activity is invalid";
+export const INVALID_ACTIVITY = "the stored activity is invalid";
 const OUTCOME_KINDS: readonly unknown[] = [
   "result",
   "canceled",

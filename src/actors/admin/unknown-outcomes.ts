@@ -14,6 +14,11 @@ export function maybeChangedError(key: string, cause: HedgerowError): HedgerowEr
   );
 }
 
+export function maybeChangedActivityError(key: string, cause: HedgerowError): HedgerowError {
+  const problem = `the activity of ${JSON.stringify(key)} may have been changed`;
+  return advisingError(problem, cause, "check with `hedgerow actor show`");
+}
+
 export function partlyErasedError(key: string, cause: HedgerowError): HedgerowError {
   return advisingError(`${JSON.stringify(key)} may be only partly erased`, cause, "erase it again");
 }

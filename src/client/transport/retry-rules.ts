@@ -107,6 +107,9 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   acquireActivities: "at most once",
   finishActivities: "idempotent",
   changeActivity: "at most once",
+  countActivities: "read",
+  listActivities: "read",
+  retryActivities: "at most once",
   countQueuedCalls: "read",
   listQueuedCalls: "read",
   // A second attempt would also hit the calls that have failed or were queued since the first.

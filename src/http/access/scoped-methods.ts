@@ -98,6 +98,9 @@ export const SCOPED_METHODS: {
   getActor: { key: reads },
   changeAlarm: { key: writes },
   eraseActor: { key: writes },
+  changeActivity: { key: writes },
+  listActivities: { prefix: readsPrefix },
+  retryActivities: { prefix: (scope, prefix) => scope.prefixRefusal("write", prefix) },
   listQueuedCalls: { ...keyOrPrefix("read") },
   retryQueuedCalls: { ...keyOrPrefix("write") },
   discardQueuedCalls: {

@@ -9,30 +9,36 @@ import { withPassedCallers } from "../../owners/callers.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { alarmsToWire } from "../../actors/alarms/listed-alarm.ts";
 import type { RevocableCalls } from "../access/revocable-calls.ts";
+import type { Scope } from "../access/scope.ts";
 import { entryToWire } from "./log-reads.ts";
 import { lastValidTimeOf } from "./log-writes.ts";
 
 const { getActor, listRunningSteps, changeAlarm, eraseActor } = ActorService.method;
 
+/** Only a scope that may serve a key sees the names of its workers, as in `Status`. */
+export function viewerOfScope(scope: Scope | null): StepViewer {
+  if (scope === null) return SEES_ALL;
+  return { readable: scope.reads, seesWorkerOf: (key) => scope.covers("write", key) };
+}
+
 /** Handlers that show, repair and erase one actor. `callerOf` gives a client's address and scope, for the log. */
 export function actorRoutes(
-  parts: Pick<ClientParts, "actors" | "alarms" | "logger" | "runningSteps">,
+  parts: Pick<ClientParts, "activityAdmin" | "actors" | "alarms" | "logger" | "runningSteps">,
   callerOf: (call: ServedCall) => LogFields,
   revocable: RevocableCalls | null = null,
 ): PeerRoute[] {
-  // Only a scope that may serve a key sees the names of its workers, as in `Status`.
-  const viewerOf = (method: DescMethod, request: unknown, { headers }: ServedCall): StepViewer => {
-    const scope = revocable?.checkAccess({ method, request, headers }) ?? null;
-    if (scope === null) return SEES_ALL;
-    return { readable: scope.reads, seesWorkerOf: (key) => scope.covers("write", key) };
-  };
+  const viewerOf = (method: DescMethod, request: unknown, { headers }: ServedCall) =>
+    viewerOfScope(revocable?.checkAccess({ method, request, headers }) ?? null);
   return [
     serve(getActor, async (request, call) => {
       const { key } = request;
-      const [{ state, alarmRows, owner, declared }, { steps, unreported }] = await Promise.all([
-        parts.actors.get(key, call),
-        parts.runningSteps.ofKeys([key], viewerOf(getActor, request, call), call),
-      ]);
+      const viewer = viewerOf(getActor, request, call);
+      const [{ state, alarmRows, owner, declared }, { steps, unreported }, activities] =
+        await Promise.all([
+          parts.actors.get(key, call),
+          parts.runningSteps.ofKeys([key], viewer, call),
+          parts.activityAdmin.ofActor(key, viewer, call),
+        ]);
       const alarms = (await parts.alarms?.admin.describe(alarmRows)) ?? [];
       return {
         state: state === null ? undefined : entryToWire(state),
@@ -42,6 +48,7 @@ export function actorRoutes(
         running: steps,
         unreported,
         problems: findStepProblems({ steps, unreported, fullWorkers: [] }),
+        activities,
       };
     }),
     serve(listRunningSteps, (request, call) => {

@@ -50,6 +50,7 @@ import {
 import { RevocableCalls } from "../access/revocable-calls.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
+import { activityAdminRoutes } from "./activity-admin.ts";
 import { actorRoutes } from "./actors.ts";
 import { alarmRoutes } from "./alarms.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
@@ -123,6 +124,9 @@ const GATED: ReadonlySet<DescMethod> = new Set([
   methods.listRunningSteps,
   methods.changeAlarm,
   methods.eraseActor,
+  methods.changeActivity,
+  methods.listActivities,
+  methods.retryActivities,
   methods.countQueuedCalls,
   methods.listQueuedCalls,
   methods.retryQueuedCalls,
@@ -220,6 +224,7 @@ export function createClientApi(
     serve(methods.spillStats, async (request) => spillStats(node, request)),
     ...operatorRoutes(parts, operatorOf),
     ...actorRoutes(parts, operatorOf, revocable),
+    ...activityAdminRoutes(parts, operatorOf, revocable),
     ...inboxRoutes(parts, operatorOf),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
     ...attachmentRoutes(node, parts, revocable),

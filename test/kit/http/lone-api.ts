@@ -29,6 +29,7 @@ export function loneParts(clock: Clock): ClientParts {
   const capacity = { memoryBytes: 2 ** 20, diskBytes: 0, files: null };
   const spill = new Spill({ clock, logger: silentLogger, ...capacity });
   return {
+    activityAdmin: missingPart("an activity"),
     actors: missingPart("an actor"),
     alarms: null,
     announceStop() {},

@@ -100,6 +100,21 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "callers validUntil",
     request: (key) => ({ key }),
   },
+  changeActivity: {
+    names: { key: "write" },
+    others: "id action",
+    request: (key) => ({ key }),
+  },
+  listActivities: {
+    names: { prefix: "read prefix" },
+    others: "name phases after limit",
+    request: (prefix) => ({ prefix }),
+  },
+  retryActivities: {
+    names: { prefix: "write prefix" },
+    others: "name after partial",
+    request: (prefix) => ({ prefix }),
+  },
   listQueuedCalls: {
     names: { key: "read", prefix: "read prefix" },
     others: "troubled after limit",

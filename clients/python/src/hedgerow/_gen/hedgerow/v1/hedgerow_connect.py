@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireActivitiesRequest, AcquireActivitiesResponse, AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeActivityRequest, ChangeActivityResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishActivitiesRequest, FinishActivitiesResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
+from .hedgerow_pb import AcquireActivitiesRequest, AcquireActivitiesResponse, AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AddStatePrefixRequest, AddStatePrefixResponse, AlarmCountsRequest, AlarmCountsResponse, AlarmsRequest, AlarmsResponse, AttachRequest, AttachResponse, AwaitRunsRequest, AwaitRunsResponse, AwaitStreamsRequest, AwaitStreamsResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ChangeActivityRequest, ChangeActivityResponse, ChangeAlarmRequest, ChangeAlarmResponse, ChangeFeedRequest, ChangeFeedResponse, ClaimsRequest, ClaimsResponse, CloseStreamRequest, CloseStreamResponse, CountActivitiesRequest, CountActivitiesResponse, CountQueuedCallsRequest, CountQueuedCallsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, DiscardQueuedCallsRequest, DiscardQueuedCallsResponse, EraseActorRequest, EraseActorResponse, FinishActivitiesRequest, FinishActivitiesResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetActorRequest, GetActorResponse, GetRequest, GetResponse, ImportQueuedCallsRequest, ImportQueuedCallsResponse, KeysRequest, KeysResponse, ListActivitiesRequest, ListActivitiesResponse, ListQueuedCallsRequest, ListQueuedCallsResponse, ListRequest, ListResponse, ListRunningStepsRequest, ListRunningStepsResponse, LookUpSharderRequest, LookUpSharderResponse, OpenStreamRequest, OpenStreamResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PublishRequest, PublishResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReadStreamRequest, ReadStreamResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RemoveStatePrefixRequest, RemoveStatePrefixResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RenewRunsRequest, RenewRunsResponse, RepeatRunRequest, RepeatRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RetryActivitiesRequest, RetryActivitiesResponse, RetryAlarmsRequest, RetryAlarmsResponse, RetryQueuedCallsRequest, RetryQueuedCallsResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerOnceRequest, SendToOwnerOnceResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SharedSchedulesRequest, SharedSchedulesResponse, SpillAppendRequest, SpillAppendResponse, SpillCloseRequest, SpillCloseResponse, SpillFetchRequest, SpillFetchResponse, SpillFindRequest, SpillFindResponse, SpillFreeRequest, SpillFreeResponse, SpillOpenRequest, SpillOpenResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatePrefixesRequest, StatePrefixesResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, SubscribeRequest, SubscribeResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchFeedRequest, WatchFeedResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse, WriteStreamRequest, WriteStreamResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -4144,6 +4144,26 @@ class ActorService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    async def count_activities(self, request: CountActivitiesRequest, ctx: RequestContext[CountActivitiesRequest, CountActivitiesResponse], /) -> CountActivitiesResponse:
+        """
+        Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def list_activities(self, request: ListActivitiesRequest, ctx: RequestContext[ListActivitiesRequest, ListActivitiesResponse], /) -> ListActivitiesResponse:
+        """
+        Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+        prefix. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def retry_activities(self, request: RetryActivitiesRequest, ctx: RequestContext[RetryActivitiesRequest, RetryActivitiesResponse], /) -> RetryActivitiesResponse:
+        """
+        Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+        `rw` for the prefix. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     @classmethod
     def desc(cls) -> DescService:
         """Returns the descriptor for this service."""
@@ -4301,6 +4321,44 @@ class ActorServiceClient(ConnectClient, service=ActorService):
             """
             ...
 
+        async def count_activities(
+            self,
+            request: CountActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> CountActivitiesResponse:
+            """
+            Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+            """
+            ...
+
+        async def list_activities(
+            self,
+            request: ListActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ListActivitiesResponse:
+            """
+            Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+            prefix. Since 0.12.0.
+            """
+            ...
+
+        async def retry_activities(
+            self,
+            request: RetryActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> RetryActivitiesResponse:
+            """
+            Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+            `rw` for the prefix. Since 0.12.0.
+            """
+            ...
+
 class ActorServiceSync(Protocol):
     """
     The calls that show, repair and erase one durable actor, which is one key under a state prefix.
@@ -4375,6 +4433,26 @@ class ActorServiceSync(Protocol):
         Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
 
         - `not_found`: the actor has no such activity (reason `no_activity`).
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def count_activities(self, request: CountActivitiesRequest, ctx: RequestContext[CountActivitiesRequest, CountActivitiesResponse], /) -> CountActivitiesResponse:
+        """
+        Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def list_activities(self, request: ListActivitiesRequest, ctx: RequestContext[ListActivitiesRequest, ListActivitiesResponse], /) -> ListActivitiesResponse:
+        """
+        Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+        prefix. Since 0.12.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def retry_activities(self, request: RetryActivitiesRequest, ctx: RequestContext[RetryActivitiesRequest, RetryActivitiesResponse], /) -> RetryActivitiesResponse:
+        """
+        Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+        `rw` for the prefix. Since 0.12.0.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4526,6 +4604,44 @@ class ActorServiceClientSync(ConnectClientSync, service=ActorServiceSync):
             Retries, cancels or discards one activity. Waits for no handler. Since 0.12.0.
 
             - `not_found`: the actor has no such activity (reason `no_activity`).
+            """
+            ...
+
+        def count_activities(
+            self,
+            request: CountActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> CountActivitiesResponse:
+            """
+            Returns the leader's counts of the unfinished activities. A scope sees only the prefixes that it may read. Since 0.12.0.
+            """
+            ...
+
+        def list_activities(
+            self,
+            request: ListActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ListActivitiesResponse:
+            """
+            Returns a page of the unfinished activities, ordered by key and id. Needs no leader. A scope needs `ro` for the
+            prefix. Since 0.12.0.
+            """
+            ...
+
+        def retry_activities(
+            self,
+            request: RetryActivitiesRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> RetryActivitiesResponse:
+            """
+            Retries the activities of one page that have failed or are in a back-off, each as ChangeActivity does. A scope needs
+            `rw` for the prefix. Since 0.12.0.
             """
             ...
 class InboxService(Protocol):

@@ -1,0 +1,46 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { ActivityAction, ActorService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_NAME_BYTES } from "../../limits.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
+import type { LogFields } from "../../observe/logger.ts";
+import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import type { RevocableCalls } from "../access/revocable-calls.ts";
+import { viewerOfScope } from "./actors.ts";
+import { checkChangedPrefix } from "./check-changed-prefix.ts";
+
+const { changeActivity, listActivities, retryActivities } = ActorService.method;
+
+/** Handlers that count, list and change activities. `callerOf` gives a client's address and scope, for the log. */
+export function activityAdminRoutes(
+  parts: Pick<ClientParts, "activityAdmin" | "logger" | "statePrefixes">,
+  callerOf: (call: ServedCall) => LogFields,
+  revocable: RevocableCalls | null = null,
+): PeerRoute[] {
+  const scopeOf = (method: DescMethod, request: unknown, { headers }: ServedCall) =>
+    revocable?.checkAccess({ method, request, headers }) ?? null;
+  const logged = (text: string) => text.slice(0, MAX_NAME_BYTES);
+  return [
+    serve(listActivities, async (request, call) => {
+      if (parts.statePrefixes === null) return {};
+      const viewer = viewerOfScope(scopeOf(listActivities, request, call));
+      return parts.activityAdmin.list(request, viewer, call);
+    }),
+    serve(changeActivity, (request, call) => {
+      const action = ActivityAction[request.action]?.toLowerCase();
+      const fields = { key: logged(request.key), id: logged(request.id), action };
+      parts.logger.warn("a client asks to change an activity", { ...fields, ...callerOf(call) });
+      const viewer = viewerOfScope(scopeOf(changeActivity, request, call));
+      return parts.activityAdmin.change(request, viewer, call);
+    }),
+    serve(retryActivities, async (request, call) => {
+      checkChangedPrefix("retryActivities", request, parts);
+      const fields = {
+        prefix: logged(request.prefix),
+        name: logged(request.name),
+        ...callerOf(call),
+      };
+      if (request.after === "") parts.logger.warn("a client asks to retry activities", fields);
+      return parts.statePrefixes === null ? {} : parts.activityAdmin.retry(request, call);
+    }),
+  ];
+}

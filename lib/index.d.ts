@@ -2086,6 +2086,8 @@ interface ErasedActor {
     readonly ids: number;
     /** Number of deleted queued calls. Absent if there were none. */
     readonly queuedCalls?: number;
+    /** Number of erased activities that were unfinished. Absent if there were none. */
+    readonly activities?: number;
 }
 
 /** No value has this type. Its text appears in the type checker's error. */
@@ -3121,10 +3123,10 @@ declare class Hedgerow implements HedgerowNode, ActorInspector {
     revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
     revokePermit(name: string, owner: string, options?: CallOptions): Promise<Revocation>;
     /**
-     * Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id. It waits
-     * for the key's running handler, by default for up to 30 s, and fires no alarm. A later call creates the actor again,
-     * even the retry of a call with an id, so stop its callers first. After an error, call it again. Throws
-     * `invalid_argument` for a key that is no actor.
+     * Erases one actor for good: its state with the history, its alarms and activities, and the results of its calls with
+     * an id. It waits for the key's running handler, by default for up to 30 s, and fires no alarm. A later call
+     * creates the actor again, even the retry of a call with an id, so stop its callers first. After an error, call it again.
+     * Throws `invalid_argument` for a key that is no actor.
      *
      * @example
      * await using node = await Hedgerow.start({ keyStates: { "subs/": keyState({ initial: {}, onMessage() {} }) } });

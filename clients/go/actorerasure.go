@@ -22,11 +22,13 @@ type ErasedActor struct {
 	QueuedCalls int
 	// False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour.
 	Found bool
+	// Number of erased activities that were unfinished.
+	Activities int
 }
 
-// EraseActor erases the actor with this key for good: its state with the history, its alarms, and the results of its
-// calls with an id. It waits for the key's running handler, and fires no alarm. A later call creates the actor again,
-// even the retry of a call with an id, so stop its callers first:
+// EraseActor erases the actor with this key for good: its state with the history, its alarms and activities, and the
+// results of its calls with an id. It waits for the key's running handler, and fires no alarm. A later call creates the
+// actor again, even the retry of a call with an id, so stop its callers first:
 //
 //	erased, err := cluster.EraseActor(ctx, Subscriptions.Prefix+"ann")
 //
@@ -50,7 +52,7 @@ func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error
 		})
 	})
 	erased := ErasedActor{HadState: response.GetHadState(), Alarms: int(response.GetAlarms()), IDs: int(response.GetIds())}
-	erased.QueuedCalls = int(response.GetQueuedCalls())
+	erased.QueuedCalls, erased.Activities = int(response.GetQueuedCalls()), int(response.GetActivities())
 	erased.Found = response.GetFound() || erased != ErasedActor{}
 	return erased, err
 }

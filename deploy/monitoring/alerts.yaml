@@ -225,7 +225,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No alarm, queued call or cron job of {{ $labels.job }} runs, since its database is a restored backup or a copy.
+          summary: No alarm, activity, queued call or cron job of {{ $labels.job }} runs, since its database is a restored backup or a copy.
           description: 'Cancel the work that must not run again, and then run "hedgerow restore release".'
           runbook: docs/operate/runbook.md#restore-a-backup
       # The ranges of 3 minutes bridge a change of the leader, which counts all alarms.

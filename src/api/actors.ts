@@ -68,4 +68,6 @@ export interface ErasedActor {
   readonly ids: number;
   /** Number of deleted queued calls. Absent if there were none. */
   readonly queuedCalls?: number;
+  /** Number of erased activities that were unfinished. Absent if there were none. */
+  readonly activities?: number;
 }

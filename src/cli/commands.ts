@@ -313,7 +313,7 @@ export const COMMANDS: Commands = {
         erase: {
           summary: "erase an actor for good",
           details:
-            "Erases an actor's state, history and alarms, and the ids by which it recognizes retried calls. This cannot be undone. Stop the actor's callers first, since any later call creates the actor again.",
+            "Erases an actor's state, history, alarms and activities, and the ids by which it recognizes retried calls. This cannot be undone. Stop the actor's callers first, since any later call creates the actor again.",
           load: () => import("./actor/erase.ts"),
         },
       },
@@ -444,18 +444,18 @@ export const COMMANDS: Commands = {
     restore: {
       summary: "release or hold the work of a restored or copied database",
       details:
-        "Releases or holds the work of a restored or copied database. Such a database has alarms, queued calls and cron jobs that the original has run or canceled since. While they are held, none of them runs.",
+        "Releases or holds the work of a restored or copied database. Such a database has alarms, activities, queued calls and cron jobs that the original has run or canceled since. While they are held, none of them runs.",
       commands: {
         release: {
-          summary: "let the held alarms, queued calls and cron jobs run",
+          summary: "let the held alarms, activities, queued calls and cron jobs run",
           details:
-            "Lets the held alarms, queued calls and cron jobs run, in all clusters on the tables. First cancel the work that must not run again. After a move that has lost nothing, as by pg_upgrade, run it at once, even before the first node starts.",
+            "Lets the held alarms, activities, queued calls and cron jobs run, in all clusters on the tables. First cancel the work that must not run again. After a move that has lost nothing, as by pg_upgrade, run it at once, even before the first node starts.",
           load: () => import("./restore/release.ts"),
         },
         hold: {
           summary: "hold that work in a copy that nodes cannot notice",
           details:
-            "Holds the alarms, queued calls and cron jobs in a copy that nodes cannot tell from the original, such as a snapshot of PostgreSQL's files. Run it before the first node starts there: a node that already runs does not notice it.",
+            "Holds the alarms, activities, queued calls and cron jobs in a copy that nodes cannot tell from the original, such as a snapshot of PostgreSQL's files. Run it before the first node starts there: a node that already runs does not notice it.",
           load: () => import("./restore/hold.ts"),
         },
       },

@@ -94,7 +94,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
 function restoreHoldMetrics({ isHeld }: RestoreHold): Family[] {
   return metrics`
     gauge hedgerow_restore_hold ${Number(isHeld)}
-      1 while alarms, queued calls and cron jobs are held, since the database is a restored backup or a copy.`;
+      1 while alarms, activities, queued calls and cron jobs are held, since the database is a restored backup or a copy.`;
 }
 
 function createInboxParts(

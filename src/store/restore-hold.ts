@@ -16,7 +16,7 @@ const RELEASED = "released/";
 const RELEASE_CHECK_MS = 1_000;
 
 export const HOLD_PROBLEM =
-  "the database is a restored backup or a copy, so alarms, queued calls and cron jobs are held";
+  "the database is a restored backup or a copy, so alarms, activities, queued calls and cron jobs are held";
 export const HOLD_FIX =
   "cancel the work that must not run again, and then run `hedgerow restore release`";
 
@@ -112,6 +112,6 @@ export class RestoreHold {
       logger.debug("cannot read whether the hold is released: retrying", errorFields(error));
     }
     if (this.#isHeld) this.#scheduleRead(settings);
-    else logger.info("the hold is released: alarms, queued calls and cron jobs run");
+    else logger.info("the hold is released: alarms, activities, queued calls and cron jobs run");
   }
 }

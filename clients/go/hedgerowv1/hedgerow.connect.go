@@ -3256,9 +3256,9 @@ type ActorServiceClient interface {
 	// - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
 	//   Call GetActor and decide again.
 	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
-	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-	// It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+	// Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+	// id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+	// It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
 	//
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//
@@ -3486,9 +3486,9 @@ type ActorServiceHandler interface {
 	// - `timeout`, `outcome_unknown`, `stopped`: the change may have been stored, and the alarm may have fired since.
 	//   Call GetActor and decide again.
 	ChangeAlarm(context.Context, *ChangeAlarmRequest) (*ChangeAlarmResponse, error)
-	// Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-	// like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-	// It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+	// Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+	// id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+	// It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
 	//
 	// A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 	//

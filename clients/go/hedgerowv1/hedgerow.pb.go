@@ -312,7 +312,7 @@ type StatusResponse struct {
 	// SHA-256, in hex, of `timestamptz_send(pg_postmaster_start_time())` and a text such as
 	// `shop.hedgerow."logtable_inbox"`. Empty if the store has no queued calls. Absent without `ask_inbox`.
 	InboxId *string `protobuf:"bytes,16,opt,name=inbox_id,json=inboxId,proto3,oneof" json:"inbox_id,omitempty"`
-	// Whether the database is a restored backup or a copy, so alarms, queued calls and cron jobs wait for
+	// Whether the database is a restored backup or a copy, so alarms, activities, queued calls and cron jobs wait for
 	// `hedgerow restore release`.
 	RestoreHold   bool `protobuf:"varint,17,opt,name=restore_hold,json=restoreHold,proto3" json:"restore_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -11022,7 +11022,9 @@ type EraseActorResponse struct {
 	QueuedCalls *uint32 `protobuf:"varint,4,opt,name=queued_calls,json=queuedCalls,proto3,oneof" json:"queued_calls,omitempty"`
 	// False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour, so a retry
 	// has the same result. Absent if the node or the key's owner runs 0.11.0.
-	Found         *bool `protobuf:"varint,5,opt,name=found,proto3,oneof" json:"found,omitempty"`
+	Found *bool `protobuf:"varint,5,opt,name=found,proto3,oneof" json:"found,omitempty"`
+	// Number of unfinished activities that this call has erased. Absent if there were none.
+	Activities    *uint32 `protobuf:"varint,6,opt,name=activities,proto3,oneof" json:"activities,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11090,6 +11092,13 @@ func (x *EraseActorResponse) GetFound() bool {
 		return *x.Found
 	}
 	return false
+}
+
+func (x *EraseActorResponse) GetActivities() uint32 {
+	if x != nil && x.Activities != nil {
+		return *x.Activities
+	}
+	return 0
 }
 
 type SchedulesRequest struct {
@@ -19496,15 +19505,19 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vvalid_until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"validUntilB\n" +
 	"\n" +
-	"\b_callers\"\xb9\x01\n" +
+	"\b_callers\"\xed\x01\n" +
 	"\x12EraseActorResponse\x12\x1b\n" +
 	"\thad_state\x18\x01 \x01(\bR\bhadState\x12\x16\n" +
 	"\x06alarms\x18\x02 \x01(\rR\x06alarms\x12\x10\n" +
 	"\x03ids\x18\x03 \x01(\rR\x03ids\x12&\n" +
 	"\fqueued_calls\x18\x04 \x01(\rH\x00R\vqueuedCalls\x88\x01\x01\x12\x19\n" +
-	"\x05found\x18\x05 \x01(\bH\x01R\x05found\x88\x01\x01B\x0f\n" +
+	"\x05found\x18\x05 \x01(\bH\x01R\x05found\x88\x01\x01\x12#\n" +
+	"\n" +
+	"activities\x18\x06 \x01(\rH\x02R\n" +
+	"activities\x88\x01\x01B\x0f\n" +
 	"\r_queued_callsB\b\n" +
-	"\x06_found\"\x12\n" +
+	"\x06_foundB\r\n" +
+	"\v_activities\"\x12\n" +
 	"\x10SchedulesRequest\"N\n" +
 	"\x11SchedulesResponse\x129\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\xd1\x02\n" +

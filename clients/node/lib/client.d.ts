@@ -1698,6 +1698,8 @@ interface ErasedActor {
     readonly ids: number;
     /** Number of deleted queued calls. Absent if there were none. */
     readonly queuedCalls?: number;
+    /** Number of erased activities that were unfinished. Absent if there were none. */
+    readonly activities?: number;
 }
 
 /** The erasure of actors, which each client has. */
@@ -2490,7 +2492,7 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      */
     inboxId?: string | undefined;
     /**
-     * Whether the database is a restored backup or a copy, so alarms, queued calls and cron jobs wait for
+     * Whether the database is a restored backup or a copy, so alarms, activities, queued calls and cron jobs wait for
      * `hedgerow restore release`.
      *
      * @generated from field: bool restore_hold = 17;
@@ -7311,6 +7313,12 @@ type EraseActorResponse = Message<"hedgerow.v1.EraseActorResponse"> & {
      * @generated from field: optional bool found = 5;
      */
     found?: boolean | undefined;
+    /**
+     * Number of unfinished activities that this call has erased. Absent if there were none.
+     *
+     * @generated from field: optional uint32 activities = 6;
+     */
+    activities?: number | undefined;
 };
 /**
  * Describes the message hedgerow.v1.EraseActorResponse.
@@ -11908,9 +11916,9 @@ declare const ActorService: GenService<{
         output: typeof ChangeAlarmResponseSchema;
     };
     /**
-     * Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-     * like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-     * It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+     * Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+     * id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+     * It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
      *
      * A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
      *

@@ -2200,8 +2200,11 @@ var MAX_LIMIT = 2 ** 32 - 1;
 var ALARM_ROWS = "__alarms/";
 var NAMED_ALARM_ROWS = "__timers/";
 var ALARM_ROOTS = [ALARM_ROWS, NAMED_ALARM_ROWS];
+var ACTIVITY_ROWS = "__activities/";
+var ACTIVITY_INPUT_ROWS = "__inputs/";
+var ACTIVITY_ROOTS = [ACTIVITY_ROWS, ACTIVITY_INPUT_ROWS];
 var CALL_ROWS = "__calls/";
-var COMPANION_ROOTS = [CALL_ROWS, ...ALARM_ROOTS];
+var COMPANION_ROOTS = [CALL_ROWS, ...ALARM_ROOTS, ...ACTIVITY_ROOTS];
 
 // src/actors/alarms/stored-alarm.ts
 var MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;

@@ -51,6 +51,8 @@ export interface StoredActivity extends StoredAlarm {
   readonly blamed?: number;
   /** Token of the last attempt, if it was counted as a crash. Its worker may still report an outage. */
   readonly crashedToken?: string;
+  /** Set while an import is incomplete, in milliseconds since the epoch: see `isHeld`. */
+  readonly heldUntil?: number;
   readonly running?: HeldAttempt;
   readonly outcome?: ActivityOutcome;
   /** With `outcome`: the attempts of `done` or `failed`. Without `at` they have stopped. */
@@ -110,6 +112,11 @@ export function phaseOf(activity: StoredActivity): ActivityPhase {
     return healthOf(activity.ending ?? {}) === "failed" ? "failed" : "ending";
   if (healthOf(activity) === "failed") return "failed";
   return activity.attempts === undefined ? "waiting" : "retrying";
+}
+
+/** Whether the activity waits for its import. It then gets no attempt and no step, and stays although its actor may be missing. */
+export function isHeld({ heldUntil = 0 }: StoredActivity, now: number): boolean {
+  return heldUntil > now;
 }
 
 /** The activity once its attempts are over. Its `done` or `failed` is due at `now`. */
@@ -178,7 +185,7 @@ function isActivity(fields: Fields): boolean {
       (each) => each === undefined || isText(each),
     ) &&
     isTime(startedAt) &&
-    (at === undefined || isTime(at)) &&
+    [at, fields.heldUntil].every((each) => each === undefined || isTime(each)) &&
     [attempts, unended, blamed].every((each) => each === undefined || isCount(each)) &&
     (running === undefined || isHeldAttempt((running ?? {}) as Fields)) &&
     (outcome === undefined || isOutcome((outcome ?? {}) as Fields))

@@ -172,8 +172,8 @@ export class ActorAdmin {
   }
 
   /**
-   * Erases an actor. It also accepts a key whose state prefix was removed, if its alarms or the recorded results of
-   * its calls remain. Throws `expired`, and erases nothing, if the log's clock is after `validUntil`, in microseconds.
+   * Erases an actor. It also accepts a key whose state prefix was removed, if its alarms, its activities or the
+   * results of its calls remain. Throws `expired`, and erases nothing, if the log's clock is after `validUntil`, in microseconds.
    */
   async erase(key: string, call: CallOptions, validUntil = Infinity): Promise<ErasedActor> {
     const { log } = this.options;
@@ -278,11 +278,12 @@ export class ActorAdmin {
  */
 async function eraseUntilEmpty(rows: ActorRows, writer: OwnerlessWriter): Promise<ErasedActor> {
   const total = { found: false, hadState: false, alarms: 0, ids: 0 };
-  for (let queuedCalls = 0; ;) {
+  for (let queuedCalls = 0, activities = 0; ;) {
     const { foundRows, hadState, alarms, ids, ...pass } = await rows.erase(writer);
     queuedCalls += pass.queuedCalls ?? 0;
     total.found ||= pass.found === true;
-    if (!foundRows) return { ...total, ...(queuedCalls > 0 && { queuedCalls }) };
+    activities += pass.activities ?? 0;
+    if (!foundRows) return erasedActorOf({ ...total, queuedCalls, activities });
     total.hadState ||= hadState;
     total.alarms += alarms;
     total.ids += ids;

@@ -1,5 +1,5 @@
-// An actor is stored in several rows: its state, its plain alarm, its named alarms, and one row for each call id, which
-// has that call's result for a retry.
+// An actor is stored in several rows: its state, its plain alarm, its named alarms, its activities with their inputs,
+// and one row for each call id, which has that call's result for a retry.
 import type { LogEntry } from "../../api/keys.ts";
 import type { ErasedActor } from "../../api/actors.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
@@ -7,11 +7,17 @@ import type { Log } from "../../keys/log.ts";
 import { isTombstone, markOf } from "../../keys/marks.ts";
 import { isPurge } from "../../keys/read/hidden-versions.ts";
 import { OMITS_LARGE_VALUE, PAGE_SIZE } from "../../keys/read/page.ts";
-import { ALARM_ROOTS, CALL_ROWS, keyOfCompanionRow } from "../../keys/read/prefix-rules.ts";
+import {
+  ACTIVITY_ROOTS,
+  ALARM_ROOTS,
+  CALL_ROWS,
+  keyOfCompanionRow,
+} from "../../keys/read/prefix-rules.ts";
 import { MAX_WRITE_KEYS } from "../../keys/write.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
 import type { LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
+import { markerOf } from "../activities/activity-marker.ts";
 import { alarmsOf } from "../alarms/key-alarms.ts";
 import { type KeyChange, type KeyRows, keyRowsOf } from "../steps/stored-keys.ts";
 import type { Edit } from "./alarm-edits.ts";
@@ -110,8 +116,8 @@ export class ActorRows {
   }
 
   /**
-   * Purges the state and its alarms in one commit, and then the rows of the call ids. An error after that commit is
-   * `outcome_unknown`.
+   * Purges the state and its alarms in one commit, and then the rows of activities and call ids. That commit ends the
+   * activities, since it has their marker. An error after it is `outcome_unknown`.
    */
   async #purgeRows(writer: ActorWriter): Promise<Erasure> {
     const [entries, heads] = await Promise.all([
@@ -119,7 +125,12 @@ export class ActorRows {
       this.#readHeads(),
     ]);
     const rows = keyRowsOf(entries);
-    const erased = { hadState: rows.state.value !== null, alarms: alarmsOf(rows).length };
+    const activities = markerOf(rows.named?.value)?.count ?? 0;
+    const erased = {
+      hadState: rows.state.value !== null,
+      alarms: alarmsOf(rows).length,
+      ...(activities > 0 && { activities }),
+    };
     // Purge only if a row exists that is not purged yet. Each purge writes tombstones, which would keep the erased
     // actor's key in the database for another hour.
     let foundRows = heads.some((head) => head !== null && !isPurge(head));
@@ -127,11 +138,13 @@ export class ActorRows {
 
     let ids = 0;
     try {
-      for await (const batch of this.#idBatches()) {
+      for await (const batch of this.#scannedBatches()) {
         this.operation.check();
         await writer.purge(batch.map(({ key }) => key));
         foundRows = true;
-        ids += batch.filter(({ leader }) => !isTombstone(markOf(leader))).length;
+        ids += batch.filter(
+          ({ key, leader }) => key.startsWith(CALL_ROWS) && !isTombstone(markOf(leader)),
+        ).length;
       }
     } catch (error) {
       if (!foundRows) throw error;
@@ -143,12 +156,12 @@ export class ActorRows {
   }
 
   /**
-   * Whether the key has a row of alarms or of a call id. Tombstones count, so erasing the key twice is not an error.
+   * Whether the key has a row of alarms, of an activity or of a call id. Tombstones count, so erasing the key twice is not an error.
    */
   async hasCompanionRows(): Promise<boolean> {
     const [, ...alarms] = await this.#readHeads();
     if (alarms.some((head) => head !== null)) return true;
-    for await (const ids of this.#idPages()) if (ids.length > 0) return true;
+    for await (const rows of this.#scannedPages()) if (rows.length > 0) return true;
     return false;
   }
 
@@ -158,31 +171,30 @@ export class ActorRows {
     return (await this.options.store.lookUp(lookup, this.operation.limits())).newest;
   }
 
-  /** The rows of the key's call ids that are not purged, as many at a time as one commit takes. */
-  async *#idBatches(): AsyncGenerator<readonly StoredEntry[]> {
-    for await (const page of this.#idPages()) {
-      const ids = page.filter((entry) => !isPurge(entry));
-      for (let i = 0; i < ids.length; i += MAX_WRITE_KEYS) yield ids.slice(i, i + MAX_WRITE_KEYS);
+  /** The rows of `#scannedPages` that are not purged, as many at a time as one commit takes. */
+  async *#scannedBatches(): AsyncGenerator<readonly StoredEntry[]> {
+    for await (const page of this.#scannedPages()) {
+      const rows = page.filter((entry) => !isPurge(entry));
+      while (rows.length > 0) yield rows.splice(0, MAX_WRITE_KEYS);
     }
   }
 
   /**
-   * Yields the rows of the key's call ids. The filter is needed, since a scan for `subs/1` also finds those of
-   * `subs/1/x`.
+   * Yields the rows of the key's activities, inputs and call ids, also the deleted ones. The filter is needed, since a
+   * scan for `subs/1` also finds the ids of `subs/1/x`, and the activities of `subs/1#x`.
    */
-  async *#idPages(): AsyncGenerator<readonly StoredEntry[]> {
-    const prefix = `${CALL_ROWS}${this.key}/`;
-    let start: string | null = null;
-    do {
-      const page = await this.options.store.newest(
-        prefix,
-        null,
-        start,
-        PAGE_SIZE,
-        this.operation.limits(),
-      );
-      yield page.entries.filter((entry) => keyOfCompanionRow(entry.key) === this.key);
-      start = page.next;
-    } while (start !== null);
+  async *#scannedPages(): AsyncGenerator<readonly StoredEntry[]> {
+    const { key, options, operation } = this;
+    for (const prefix of [
+      ...ACTIVITY_ROOTS.map((root) => `${root}${key}#`),
+      `${CALL_ROWS}${key}/`,
+    ]) {
+      let start: string | null = null;
+      do {
+        const page = await options.store.newest(prefix, null, start, PAGE_SIZE, operation.limits());
+        yield page.entries.filter((entry) => keyOfCompanionRow(entry.key) === key);
+        start = page.next;
+      } while (start !== null);
+    }
   }
 }

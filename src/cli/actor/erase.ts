@@ -24,14 +24,17 @@ export default command({
           : error;
       }),
     );
-    const { found, hadState, alarms, ids, queuedCalls } = erased;
+    const { found, hadState, alarms, ids, queuedCalls, activities } = erased;
     const problem = `nothing was erased, since nothing is stored for ${JSON.stringify(key)}`;
     if (!found && !config.ifExists)
       throw new HedgerowError("not_found", `${problem}: correct the key, or give --if-exists`);
     if (config.json) return printJson(context.stdout, { key, ...erased });
     if (!found) return context.stderr.write(`${problem}\n`);
     const state = hadState ? "its state" : "no state";
-    const parts = `${state}, ${alarms} ${alarms === 1 ? "alarm" : "alarms"} and ${ids} ${ids === 1 ? "id" : "ids"}`;
+    const unfinished = activities
+      ? `${activities} ${activities === 1 ? "activity" : "activities"}, `
+      : "";
+    const parts = `${state}, ${unfinished}${alarms} ${alarms === 1 ? "alarm" : "alarms"} and ${ids} ${ids === 1 ? "id" : "ids"}`;
     const calls = queuedCalls ? `, and ${callCount(queuedCalls)}` : "";
     context.stdout.write(`erased ${JSON.stringify(key)}: ${parts}${calls}\n`);
   },

@@ -14,7 +14,7 @@ export default command({
     ...typedFlags("Keys", {
       internal: {
         ...values.SWITCH,
-        help: "also list the keys in which Hedgerow keeps actors' alarms and the ids of their calls; without this flag, they are listed only into a pipe, with --json, or for a prefix that begins with __",
+        help: "also list the keys in which Hedgerow keeps actors' alarms, activities and the ids of their calls; without this flag, they are listed only into a pipe, with --json, or for a prefix that begins with __",
       },
     }),
     ...CLIENT_FLAGS,
@@ -48,7 +48,9 @@ export default command({
       none: `no key begins with ${JSON.stringify(prefix)}`,
     });
     if (hasHidden)
-      context.stderr.write("--internal also lists the rows of actors' alarms and ids\n");
+      context.stderr.write(
+        "--internal also lists the rows of actors' alarms, activities and ids\n",
+      );
   },
 });
 

@@ -3,5 +3,5 @@ import { holdCommand } from "./hold-command.ts";
 export default holdCommand(
   true,
   (store) =>
-    `nodes that start on ${store} now hold alarms, queued calls and cron jobs: restart any node that already runs there`,
+    `nodes that start on ${store} now hold alarms, activities, queued calls and cron jobs: restart any node that already runs there`,
 );

@@ -9,6 +9,7 @@ import {
   type StoredEntry,
 } from "../../store/ports.ts";
 import { markOf } from "../marks.ts";
+import { ACTIVITY_ROOTS, keyOfActivityRow } from "../read/prefix-rules.ts";
 import type { HistoryTimes } from "../state-prefixes/history-setting.ts";
 import { BackgroundLoop, REST } from "./background-loop.ts";
 import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
@@ -21,7 +22,7 @@ import {
   type TrimProgress,
 } from "./trim-progress.ts";
 
-// The replaced versions of an actor's state and alarms stay for a minute, or for the prefix's longer "history time". A
+// The replaced versions of an actor's state, alarms and activities stay for a minute, or for the prefix's longer "history time". A
 // row is due when it is old enough to be trimmed, and the backlog is how long the oldest due row has waited.
 
 const MIB = 1024 * 1024;
@@ -98,7 +99,7 @@ interface TrimCursor {
 }
 
 /**
- * Deletes the old versions of actors' states and alarms: see "State prefixes" in DESIGN.md. Each prefix has two
+ * Deletes the old versions of actors' states and other rows: see "State prefixes" in DESIGN.md. Each prefix has two
  * cursors. The first deletes a version a minute after it was replaced, or later if the prefix keeps a longer history.
  * The second erases deleted keys once their tombstones, the versions that mark them as deleted, are old enough. Both
  * positions are stored, so a new leader continues there and need not visit all keys.
@@ -107,6 +108,12 @@ export class StateTrimmer {
   readonly loop: BackgroundLoop;
   readonly #gate: TrimGate;
   readonly #page: PageSize;
+  /**
+   * Most actors start no activity. So a prefix such as `__activities/games/` is dormant, and has no cursors, until it has a
+   * stored progress, or this leader commits an activity of that state prefix. Each attempt is such a commit.
+   */
+  readonly #dormant = new Set<string>();
+  readonly #woken = new Set<string>();
   /** The cursors of all prefixes. One that has handled a page moves to the end, so a busy prefix starves no other. */
   #cursors: TrimCursor[] = [];
   /** For each prefix, the position `trimmed` that was last stored in the table. */
@@ -146,6 +153,7 @@ export class StateTrimmer {
 
   /** Called after each commit of the leader, once `timeline.position` includes it. */
   committed(rows: readonly Entry[]): void {
+    for (const { key } of rows) this.#wakeFor(key);
     for (const cursor of this.#cursors) {
       if (cursor.job !== "trim" || !rows.some(({ key }) => key.startsWith(cursor.prefix))) continue;
       cursor.lastWrite = this.timeline.position;
@@ -153,6 +161,16 @@ export class StateTrimmer {
       if (this.term.clock.now() + restMs < cursor.restsUntil) this.#rest(cursor, restMs);
     }
     this.advance();
+  }
+
+  #wakeFor(row: string): void {
+    const key = keyOfActivityRow(row);
+    const statePrefix = key === null ? null : this.term.options.statePrefixes.prefixOf(key);
+    if (statePrefix === null) return;
+    for (const prefix of ACTIVITY_ROOTS.map((root) => root + statePrefix)) {
+      this.#woken.add(prefix);
+      if (this.#dormant.delete(prefix)) this.loop.runBy(0);
+    }
   }
 
   /**
@@ -239,12 +257,18 @@ export class StateTrimmer {
   async #followPrefixes(): Promise<void> {
     const { rowPrefixes } = this.term.options.statePrefixes;
     this.#cursors = this.#cursors.filter(({ prefix }) => rowPrefixes.includes(prefix));
-    const added = rowPrefixes.filter(
-      (each) => !this.#cursors.some(({ prefix }) => prefix === each),
+    const missing = rowPrefixes.filter(
+      (each) => !this.#dormant.has(each) && !this.#cursors.some(({ prefix }) => prefix === each),
     );
-    if (added.length === 0) return;
+    if (missing.length === 0) return;
     const row = await this.term.readRow(TRIM_PROGRESS_KEY);
     const stored = parseTrimProgress(row?.value ?? null);
+    for (const prefix of missing) {
+      const isOfActivities = ACTIVITY_ROOTS.some((root) => prefix.startsWith(root));
+      if (isOfActivities && !stored.has(prefix) && !this.#woken.has(prefix))
+        this.#dormant.add(prefix);
+    }
+    const added = missing.filter((prefix) => !this.#dormant.has(prefix));
     for (const prefix of added) {
       const progress = stored.get(prefix) ?? (await this.#firstProgress(prefix));
       this.#saved.set(prefix, progress.trimmed);

@@ -1,7 +1,7 @@
 import { SCHEDULE_PREFIX } from "../../api/checks/schedules.ts";
 import { exceeds } from "../../limits.ts";
 
-/** With `__alarms/` before it, a prefix stays within the 300 characters by which every store keeps keys in order. */
+/** With `__activities/` before it, a prefix stays within the 300 characters by which every store keeps keys in order. */
 export const MAX_STATE_PREFIX_BYTES = 200;
 
 /** A flag splits its list at commas, and drops white space and quotes around its value. No store keeps a NUL. */

@@ -10,7 +10,7 @@ import {
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { LogWriter } from "../../../src/keys/log-writer.ts";
 import { PAGE_SIZE } from "../../../src/keys/read/page.ts";
-import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
+import { ACTIVITY_ROOTS, CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import type { ShardClaim } from "../../../src/owners/shard-claim.ts";
 import { AlarmCalls } from "../../../src/actors/alarms/attempts/alarm-calls.ts";
 import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
@@ -461,6 +461,36 @@ test.each([
       alarms: 0,
       ids: 0,
     });
+  },
+);
+
+test.each([...OWNERS, "a removed prefix"] as const)(
+  "with %s, an erasure purges the history of exactly its key's activities, also of ended ones and of earlier lives",
+  (owner) => {
+    const rowsOf = (key: string, n: number) =>
+      ACTIVITY_ROOTS.map(
+        (root) => `${root}${key}#00000000-0000-4000-8000-${String(n).padStart(12, "0")}`,
+      );
+    const neighbors = [`${KEY}0`, `${KEY}#x`];
+    const story = AdminStory.with(owner === "no owner" ? owner : "an owner", (story) => {
+      const { writer, statePrefixes } = story.client.core.log;
+      const put = (key: string, n: number, life: string) => {
+        const value = JSON.stringify({ name: "reply", life, startedAt: 0, heldUntil: 1e13 });
+        story.value(writer.transact({ put: rowsOf(key, n).map((key) => ({ key, value })) }));
+      };
+      story.put("{}");
+      story.put(JSON.stringify({ "activities:now:110": { at: Date.UTC(9999, 0, 1) } }), ROW);
+      for (let n = 0; n < 112; n++) put(KEY, n, n === 111 ? "earlier" : "now");
+      story.value(writer.transact({ delete: rowsOf(KEY, 110) }));
+      for (const key of neighbors) put(key, 0, "now");
+      if (owner === "a removed prefix") story.value(statePrefixes.remove(PREFIX));
+    });
+    expect(story.value(story.actors.erase(KEY, {}))).toMatchObject({
+      hadState: true,
+      activities: 110,
+      ids: 0,
+    });
+    expect(story.liveKeys()).toEqual(neighbors.flatMap((key) => rowsOf(key, 0)).sort());
   },
 );
 

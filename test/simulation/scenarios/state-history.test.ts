@@ -1,6 +1,7 @@
 // The trimming under state prefixes, and what readers see of it.
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { ListOptions, ListPage } from "../../../src/api/keys.ts";
+import { TRIM_PROGRESS_KEY } from "../../../src/keys/expiry/trim-progress.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { actor, method } from "../../../src/portable/actors/actor.ts";
@@ -18,6 +19,8 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** Rings in the year 2286. */
 const alarm = (n: number) => `{"at":${1e13 + n}}`;
+/** The leader leaves it alone, although it has no actor. */
+const HELD_ACTIVITY = { name: "reply", life: "a", startedAt: 0, heldUntil: 1e13 };
 const RETENTION = { retention: { keepVersions: 1, keepAgeMs: null } };
 
 let story: StateStory;
@@ -49,6 +52,27 @@ describe("the leader", () => {
       ["games/1", "__alarms/games/1", "game", "__alarms/other/1"].map((key) => story.history(key)),
     ).toEqual([["d"], [alarm(2)], ["a", "b"], ["a", "b"]]);
     expect(story.warnings).toEqual([]);
+  });
+
+  test("trims the rows of activities and erases their tombstones, also in the next term, but only once it has seen one", () => {
+    const [leader, node] = start();
+    const id = "#0b5f1c9e-7a52-4c1e-9d3b-6f0a8e2d4c71";
+    const [row, input] = [`__activities/games/1${id}`, `__inputs/games/1${id}`];
+    const held = (value: string) => JSON.stringify({ ...HELD_ACTIVITY, error: value });
+    const progress = () => story.rows.find(({ key }) => key === TRIM_PROGRESS_KEY)?.value;
+    story.putAll(leader, "games/1", "a", "b");
+    story.pass(TRIMMED_MS);
+    expect(progress()).not.toMatch(/__activities|__inputs/);
+
+    story.putAll(leader, row, held("a"), held("b"));
+    story.putAll(leader, input, "1", "2");
+    story.pass(1_000);
+    story.failOver();
+    story.pass(TRIMMED_MS);
+    expect([story.history(row), story.history(input)]).toEqual([[held("b")], ["2"]]);
+    story.value(node.core.log.writer.transact({ delete: [row, input] }));
+    story.pass(63 * MINUTE_MS);
+    expect(story.rows.filter(({ key }) => key.endsWith(id))).toEqual([]);
   });
 
   test("trims a state prefix although keepVersions and keepAge keep more", () => {

@@ -615,7 +615,7 @@ class AsyncCluster:
         request = pb.EraseActorRequest(key=key, callers=self._callers())
         erased = await self._calls.call(Service.erase_actor, request, "idempotent", timeout)
         counts = (erased.had_state, erased.alarms, erased.ids, erased.queued_calls)
-        return ErasedActor(*counts, found=erased.found or any(counts))
+        return ErasedActor(*counts, found=erased.found or any(counts), activities=erased.activities)
 
     async def inspect_actor(self, key: str, *, timeout: Seconds | None = None) -> ActorInfo:
         """Returns an actor's state, alarms, queued calls and running steps, as `Cluster.inspect_actor` does.

@@ -665,7 +665,7 @@ class Cluster:
         return listed_actors(declaration_of(actor_type), lambda request: self._read(Service.list, request, timeout))
 
     def erase_actor(self, key: str, *, timeout: Seconds | None = None) -> ErasedActor:
-        """Erases one actor for good: its state with the history, its alarms, and the results of its calls with an id.
+        """Erases one actor for good: its state with the history, its alarms and activities, and its calls' ids.
 
         It waits for the key's running handler, and fires no alarm. A later call creates the actor again, even the retry
         of a call with an id, so stop its callers first. A handler that waits for its own key's erasure gets `conflict`.

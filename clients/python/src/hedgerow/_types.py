@@ -186,6 +186,8 @@ class ErasedActor:
     """Number of deleted queued calls."""
     found: bool = True
     """False: nothing is stored for the key, so check its spelling. An erased key is still found for an hour."""
+    activities: int = 0
+    """Number of erased activities that were unfinished."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -75,7 +75,7 @@ export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
     spellcheck: "false",
   });
   const effect =
-    "This erases the actor's state, its history, its alarms, its queued calls, and the recorded replies of its calls with an id. It cannot be undone.";
+    "This erases the actor's state, its history, its alarms, its activities, its queued calls, and the recorded replies of its calls with an id. It cannot be undone.";
   const callers = "Stop the actor's callers first. Any later call, even a retry, creates it again.";
   const details: Child[] = [
     element("p", {}, effect),

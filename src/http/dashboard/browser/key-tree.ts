@@ -5,8 +5,8 @@ import { hrefOf, link, parameter } from "./route.ts";
 import { relativeTime, sleep } from "./time.ts";
 
 const TYPING_PAUSE_MS = 150;
-/** The folders of actors' alarms and ids. The tree lists them only for a typed prefix, since an actor's view changes them safely. */
-const INTERNAL_FOLDERS = ["__alarms/", "__calls/", "__timers/"];
+/** The folders of actors' alarms, activities and ids. The tree lists them only for a typed prefix, since an actor's view changes them safely. */
+const INTERNAL_FOLDERS = ["__activities/", "__alarms/", "__calls/", "__inputs/", "__timers/"];
 
 interface Branch {
   readonly level: KeyLevel;

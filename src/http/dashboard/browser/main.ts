@@ -86,7 +86,7 @@ function showHealth(failure: string | null, status: Status | undefined): void {
   const goProblem = `the leader ${goLeader} is a node of Go's hedge or spindle: see docs/operate/from-hedge.md`;
   const scopeProblem = `the scope ${scope} sees only the leader, the members and its workers here: for the rest, change to an rw or ro token`;
   const holdProblem = restoreHold
-    ? 'the database is a restored backup or a copy: alarms, queued calls and cron jobs wait for "hedgerow restore release"'
+    ? 'the database is a restored backup or a copy: alarms, activities, queued calls and cron jobs wait for "hedgerow restore release"'
     : "";
   const reason = problem || holdProblem || (goLeader && goProblem) || (scope && scopeProblem);
   showText("problem", reason);

@@ -4108,9 +4108,9 @@ class ActorService(Protocol):
 
     async def erase_actor(self, request: EraseActorRequest, ctx: RequestContext[EraseActorRequest, EraseActorResponse], /) -> EraseActorResponse:
         """
-        Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-        like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-        It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+        Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+        id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+        It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
@@ -4267,9 +4267,9 @@ class ActorServiceClient(ConnectClient, service=ActorService):
             timeout_ms: int | None = None,
         ) -> EraseActorResponse:
             """
-            Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-            like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-            It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+            Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+            id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+            It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
 
             A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
@@ -4400,9 +4400,9 @@ class ActorServiceSync(Protocol):
 
     def erase_actor(self, request: EraseActorRequest, ctx: RequestContext[EraseActorRequest, EraseActorResponse], /) -> EraseActorResponse:
         """
-        Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-        like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-        It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+        Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+        id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+        It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
 
         A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 
@@ -4553,9 +4553,9 @@ class ActorServiceClientSync(ConnectClientSync, service=ActorServiceSync):
             timeout_ms: int | None = None,
         ) -> EraseActorResponse:
             """
-            Purges the actor's state with its history, its alarms, and the recorded results of its calls with an id. Works
-            like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
-            It also erases a former actor, whose alarms or ids have outlasted the removal of its state prefix.
+            Purges the actor's state with its history, its alarms and activities, and the recorded results of its calls with an
+            id. Works like ChangeAlarm: it waits for the running handler, and fires no alarm. Erasing an unknown key succeeds.
+            It also erases a former actor, whose other rows have outlasted the removal of its state prefix.
 
             A later call creates the actor again, even the retry of a call with an id. So stop the actor's callers first.
 

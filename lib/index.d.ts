@@ -1907,7 +1907,7 @@ type KeyStates<Node = ClusterMember> = Readonly<Record<string, KeyState<any, Nod
  * The handlers for the keys under one prefix. Each key has a state and alarms. A handler changes `state` in place.
  * The node stores the state and the alarms together before it replies. If the handler throws, nothing changes.
  */
-interface KeyState<State extends object, Node = ClusterMember, AlarmName extends string = string> {
+interface KeyState<State extends object, Node = ClusterMember, AlarmName extends string = string, Start extends ActivityStart = ActivityStart> {
     /**
      * The state of a key that has none, as plain JSON. It also fills in the fields that a stored state lacks. All keys of a
      * process get the same values, so make ids and times in a step.
@@ -1916,7 +1916,7 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
     /** Handles a message of `sendToOwner`, and returns the reply. Throw `Rejected` to refuse the message. */
     readonly onMessage: (state: State, data: Uint8Array, step: KeyStep<Node, NoInfer<AlarmName>>) => HandlerReply | Promise<HandlerReply>;
     /** Handles the key's alarm, at least once. After a throw it runs again, until its 10th attempt has failed. */
-    readonly onAlarm?: AlarmHandler<State, Node, NoInfer<AlarmName>> | undefined;
+    readonly onAlarm?: AlarmHandler<State, Node, NoInfer<AlarmName>, Start> | undefined;
     /**
      * Up to 16 further alarms of each key, each with its own time and attempts. A name has up to 64 letters, digits, `_` and
      * `-`, and begins with a letter.
@@ -1932,7 +1932,7 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
      * });
      */
     readonly alarms?: {
-        readonly [Name in AlarmName]: AlarmHandler<NoInfer<State>, Node, NoInfer<AlarmName>> | NamedAlarm<NoInfer<State>, Node, NoInfer<AlarmName>>;
+        readonly [Name in AlarmName]: AlarmHandler<NoInfer<State>, Node, NoInfer<AlarmName>, Start> | NamedAlarm<NoInfer<State>, Node, NoInfer<AlarmName>, Start>;
     } | undefined;
     /** Milliseconds after which the signal of `onAlarm` aborts, and the attempt has failed. Default 30,000. */
     readonly alarmTimeoutMs?: number | undefined;
@@ -1968,10 +1968,10 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
     readonly droppedFields?: readonly string[] | undefined;
 }
 /** Handles an alarm, at least once. After a throw nothing is stored, and the alarm is retried. */
-type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string> = (state: State, step: KeyStep<Node, AlarmName>) => unknown;
+type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string, Start extends ActivityStart = ActivityStart> = (state: State, step: KeyStep<Node, AlarmName, Start>) => unknown;
 /** A named alarm with its retry policy. The policy is not stored, so a rollout changes it for pending alarms too. */
-interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = string> {
-    readonly run: AlarmHandler<State, Node, AlarmName>;
+interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = string, Start extends ActivityStart = ActivityStart> {
+    readonly run: AlarmHandler<State, Node, AlarmName, Start>;
     /**
      * Maximum attempts, including the first. Default: no limit. After ten the alarm is shown as failed, even if it goes on.
      * An attempt whose process crashes is retried even beyond this limit, and three crashes in a row fail the alarm.
@@ -1984,11 +1984,13 @@ interface NamedAlarm<State, Node = ClusterMember, AlarmName extends string = str
     /** Milliseconds after which the step's signal aborts, and the attempt has failed. Default 30,000. */
     readonly timeoutMs?: number | undefined;
 }
+/** The arguments of `step.start`. */
+type ActivityStart = [name: string, input?: unknown];
 /**
  * One call of a handler of states. Its methods take effect with the step's commit, and the last call counts. They throw
  * once the handler has ended.
  */
-interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
+interface KeyStep<Node = ClusterMember, AlarmName extends string = string, Start extends ActivityStart = ActivityStart> {
     readonly key: string;
     /** Number of the attempt of this message or alarm, from 1. */
     readonly attempt: number;
@@ -2032,8 +2034,24 @@ interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
      */
     cancelAlarm(name?: AlarmName): void;
     /**
-     * Deletes the key's state and alarms. The next message begins with the initial state. No alarm fires afterwards, so let
-     * an alarm finish your cleanup first, and call this there.
+     * Starts one of the actor's `activities`, and returns its new id. An omitted input is null. Throws `invalid_argument` for an
+     * unknown name or a wrong input, and `too_large` for an input over 64 KiB. An actor has at most 1,000 unfinished activities.
+     *
+     * @example
+     * const id = step.start("reply", "Hello");
+     */
+    start(...activity: Start): string;
+    /**
+     * Asks an activity to end: no further attempt begins, and a running one gets its signal. `failed` follows, or `done` if the
+     * attempt returns all the same. An unknown or empty id is ignored.
+     *
+     * @example
+     * step.cancel(step.start("reply", "Hello"));
+     */
+    cancel(id: string): void;
+    /**
+     * Deletes the key's state and alarms, and cancels its activities without `done` or `failed`. The next message begins with the
+     * initial state. So let an activity finish your cleanup first, and call this in its `done`.
      *
      * @example
      * step.delete();
@@ -2041,12 +2059,108 @@ interface KeyStep<Node = ClusterMember, AlarmName extends string = string> {
     delete(): void;
 }
 
+/** One attempt of an activity, as `run` gets it. */
+interface Activity {
+    /** A UUID that is the same in all attempts, and is never used again. Use it as an idempotency key, or as a call's id. */
+    readonly id: string;
+    /** The key of the actor that has started the activity. */
+    readonly key: string;
+    readonly name: string;
+    /** Number of the attempt, from 1. An attempt that a stop or an outage has ended does not count. */
+    readonly attempt: number;
+    /** Aborts at a cancellation, at the timeout, when the attempt's lock is lost, and when the grace of a close ends. */
+    readonly signal: AbortSignal;
+    /** The attempt's lock, for the option `fence` of a write. Each attempt has a greater token. */
+    readonly fence: {
+        readonly name: string;
+        readonly token: string;
+    };
+    /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
+    readonly node: ClusterMember;
+}
+/** The activity that `done` or `failed` ends. */
+interface FinishedActivity<Input = unknown> {
+    /** The result of `step.start`. */
+    readonly id: string;
+    readonly name: string;
+    readonly input: Input;
+}
+/** Why an activity has ended without a result. */
+interface ActivityFailure {
+    /** `rejected` if `run` has thrown `Rejected`, and `exhausted` after the last attempt. */
+    readonly reason: "canceled" | "rejected" | "exhausted";
+    /** The error of the last attempt, or the text of its rejection. It may be empty after a cancellation. */
+    readonly message: string;
+    /** The code of the rejection. Empty for other reasons. */
+    readonly code: string;
+    /** False: no attempt has begun, so the activity has had no effect. */
+    readonly hasBegun: boolean;
+    /** Number of the attempts that have counted. */
+    readonly attempts: number;
+}
+/**
+ * Slow work that a step starts with `step.start`, and that runs beside the actor. Its input and its result are plain JSON of
+ * up to 64 KiB each. The options are not stored, so a rollout changes them for unfinished activities too.
+ */
+interface ActivityDeclaration<State, Declared = unknown, Step = KeyStep> {
+    /** The type of the input, as of a method's parameter. It is checked in `step.start`, and before each attempt. */
+    readonly input?: ActorParameter | undefined;
+    /** The type of the result. It is checked after `run`, and before `done`. */
+    readonly result?: ActorParameter | undefined;
+    /**
+     * Does the work, at least once and one attempt at a time. It holds no key, and gets no state. After a throw it is retried.
+     * Throw `Rejected` to end the activity without a retry.
+     */
+    readonly run: (activity: Activity, input: InputOf<Declared, "output">) => ResultOf<Declared, "input"> | Promise<ResultOf<Declared, "input">>;
+    /**
+     * The step that follows a result, even after a cancellation. It takes effect once. After a throw it is retried with the
+     * stored result.
+     */
+    readonly done?: ((state: State, step: Step, result: ResultOf<Declared, "output">, activity: FinishedActivity<InputOf<Declared, "output">>) => unknown) | undefined;
+    /**
+     * The step that follows a cancellation, a rejection or the last attempt. Without it, an activity that was not canceled stays
+     * listed for an operator.
+     */
+    readonly failed?: ((state: State, step: Step, failure: ActivityFailure, activity: FinishedActivity<InputOf<Declared, "output">>) => unknown) | undefined;
+    /** Maximum attempts, including the first. Default: no limit. After ten the activity is shown as failed, even if it goes on. */
+    readonly attempts?: number | undefined;
+    /** Milliseconds after the first failed attempt. The pause doubles, and has a random part of up to a half. Default 1,000. */
+    readonly firstPauseMs?: number | undefined;
+    /** Maximum of that pause. Default: 10 minutes, or `firstPauseMs` if that is longer. */
+    readonly longestPauseMs?: number | undefined;
+    /** Milliseconds after which the attempt's signal aborts, and the attempt has failed. Default 10 minutes, maximum a day. */
+    readonly timeoutMs?: number | undefined;
+    /** Maximum attempts of this name that run at once in this process, up to 100,000. Default 100. */
+    readonly maxConcurrent?: number | undefined;
+}
+/** The arguments of `step.start` for these activities. `Declared` has the parts of each that are known before its handlers. */
+type StartOf<Name extends string, Declared> = string extends Name ? ActivityStart : {
+    [Each in Name]: StartWith<Each, InputOf<FieldOf<Declared, Each>, "input">>;
+}[Name];
+/** `Declared` is `never` while the type checker has inferred nothing for it. */
+type FieldOf<Declared, Name> = [Declared] extends [never] ? unknown : Name extends keyof Declared ? Declared[Name] : unknown;
+/** JSON has no undefined, so an omitted input is null. */
+type StartWith<Name, Input> = null extends Input ? [name: Name, input?: Input] : [name: Name, input: Input];
+type Undeclared = any;
+/** The type checker knows the types of `run` in time only if all its parameters have annotations. */
+type InputOf<Declared, Side extends "input" | "output"> = Declared extends {
+    readonly input: infer Type extends ActorParameter;
+} ? ValueOf<Type, Side> : Declared extends {
+    readonly run: (activity: never, input: infer Input) => unknown;
+} ? Input : Undeclared;
+type ResultOf<Declared, Side extends "input" | "output"> = Declared extends {
+    readonly result: infer Type extends ActorParameter;
+} ? ValueOf<Type, Side> : Declared extends {
+    readonly run: (...args: never) => infer Result;
+} ? Side extends "input" ? Awaited<Result> : NullIfVoid<Awaited<Result>> : Undeclared;
+type NullIfVoid<Result> = Result extends void ? null : Result;
+
 /**
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
  * state before it checks the calls of `method`.
  */
-type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>, AlarmName extends string = string> = {
-    (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>): Result;
+type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Received = Reply<Awaited<Result>>, AlarmName extends string = string, Start extends ActivityStart = ActivityStart> = {
+    (state: State, step: KeyStep<ClusterMember, AlarmName, Start>, ...args: MethodArguments<Parameters>): Result;
     readonly parameters: Parameters;
     readonly result?: ActorParameter | undefined;
     /** Only a type: the method as its callers see it. Its own field keeps the types of both npm packages compatible. */
@@ -2055,19 +2169,41 @@ type ActorMethod<State, Parameters extends readonly ActorParameter[], Result, Re
 /** JSON has no undefined, so a method that returns nothing replies with null. */
 type Reply<Result> = Result extends void ? null : Result;
 /** The methods of an actor, by name. */
-interface ActorMethods<State, AlarmName extends string = string> {
+interface ActorMethods<State, AlarmName extends string = string, Start extends ActivityStart = ActivityStart> {
     readonly [name: string]: {
-        (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
+        (state: State, step: KeyStep<ClusterMember, AlarmName, Start>, ...args: any): unknown;
         readonly parameters: readonly ActorParameter[];
         readonly result?: ActorParameter | undefined;
     };
 }
 /** A kind of actor, as `actor` declares it. Each id has a state and alarms, and runs one method at a time. */
-interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName extends string = string> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
+interface Actor<State extends object, Methods = ActorMethods<State>, AlarmName extends string = string, ActivityName extends string = string, Declared = unknown> extends Omit<KeyState<State, ClusterMember, AlarmName, NoInfer<StartOf<ActivityName, Declared>>>, "onMessage"> {
     /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
     readonly prefix: string;
     /** The methods that callers can use, each declared with `method`. */
     readonly methods: Methods;
+    /**
+     * Up to 64 kinds of slow work, such as calls to other systems, which steps start with `step.start`. A name has up to 64
+     * letters, digits, `_` and `-`, and begins with a letter. An unfinished activity waits while its name has no handler.
+     *
+     * @example
+     * actor({
+     *   prefix: "pages/",
+     *   initial: { status: 0 },
+     *   methods: { check: method([String], (_page, step, url) => step.start("load", url)) },
+     *   activities: {
+     *     load: {
+     *       input: String,
+     *       result: Integer,
+     *       run: async ({ signal }, url) => (await fetch(url, { signal })).status,
+     *       done: (page, _step, status) => void (page.status = status),
+     *     },
+     *   },
+     * });
+     */
+    readonly activities?: {
+        readonly [Name in ActivityName]: NoInfer<ActivityDeclaration<State, FieldOf<Declared, Name>, KeyStep<ClusterMember, AlarmName, StartOf<ActivityName, Declared>>>>;
+    } | undefined;
 }
 /** The value of the option `actors`. */
 type Actors = readonly Actor<any>[];
@@ -2116,6 +2252,14 @@ type JsonState<State> = [State] extends [PlainJson<State>] ? unknown : {
 };
 type JsonResult<Result> = [Awaited<Result>] extends [PlainJson<Awaited<Result>>] ? unknown : "the result is not JSON: return no Date, Map, Set, bigint, function or instance of a class";
 type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Parameters> extends PlainJson<CallArguments<Parameters>> ? unknown : "a parameter's input is not JSON: use no Date, Map, Set, bigint, function or class";
+/** Infers the fields of each activity that need no context, such as `input`, before any handler is checked. */
+type DeclaredActivities<Declared> = {
+    readonly activities?: {
+        readonly [Name in keyof Declared]: {
+            readonly [Field in keyof Declared[Name]]: Declared[Name][Field];
+        };
+    } | undefined;
+};
 /**
  * Declares a kind of actor, for the option `actors` and for `cluster.actor`. Throws `invalid_argument`.
  *
@@ -2136,7 +2280,7 @@ type JsonParameters<Parameters extends readonly unknown[]> = CallArguments<Param
  * });
  * await attach("http://127.0.0.1:9090", { actors: [Counter] });
  */
-declare function actor<State extends object, Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames, AlarmName extends string = string>(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods>;
+declare function actor<State extends object, Methods extends ActorMethods<State, AlarmName, StartOf<ActivityName, Declared>> & WithoutReservedNames, AlarmName extends string = string, ActivityName extends string = string, Declared = unknown>(declaration: Actor<State, Methods, AlarmName, ActivityName, Declared> & JsonState<State> & DeclaredActivities<Declared>): Actor<State, Methods>;
 /**
  * Declares a method of an `actor`. `parameters` has the type of each argument: `String`, `Number`, `Integer`, `Boolean`, or
  * a Standard Schema, as of zod or valibot. The owner checks each call against them before `run` begins. A caller may omit
@@ -2153,7 +2297,7 @@ declare function actor<State extends object, Methods extends ActorMethods<State,
  *   methods: { add: method([String], (guests, _step, name) => guests.names.push(name)) },
  * });
  */
-declare function method<State, const Parameters extends readonly ActorParameter[], Result, AlarmName extends string = string>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName>;
+declare function method<State, const Parameters extends readonly ActorParameter[], Result, AlarmName extends string = string, Start extends ActivityStart = ActivityStart>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, run: ((state: State, step: KeyStep<ClusterMember, AlarmName, Start>, ...args: MethodArguments<Parameters>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName, Start>;
 /**
  * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
  * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
@@ -2162,14 +2306,14 @@ declare function method<State, const Parameters extends readonly ActorParameter[
  * @example
  * const count = method([], Integer, (guests: { names: string[] }) => guests.names.length);
  */
-declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter, AlarmName extends string = string>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">, AlarmName>;
+declare function method<State, const Parameters extends readonly ActorParameter[], Result extends ActorParameter, AlarmName extends string = string, Start extends ActivityStart = ActivityStart>(parameters: Parameters & NoInfer<JsonParameters<Parameters>>, result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>, run: (state: State, step: KeyStep<ClusterMember, AlarmName, Start>, ...args: MethodArguments<Parameters>) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>): ActorMethod<State, Parameters, ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>, ValueOf<Result, "output">, AlarmName, Start>;
 /**
  * Declares a method without parameters.
  *
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
-declare function method<State, Result, AlarmName extends string = string>(run: ((state: State, step: KeyStep<ClusterMember, AlarmName>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName>;
+declare function method<State, Result, AlarmName extends string = string, Start extends ActivityStart = ActivityStart>(run: ((state: State, step: KeyStep<ClusterMember, AlarmName, Start>) => Result) & NoInfer<JsonResult<Result>>): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName, Start>;
 
 /**
  * Returns the name of the SQL function that the nodes create for a prefix of actors, without its schema. The name needs no
@@ -3011,6 +3155,11 @@ interface HedgerowOptions {
     readonly keyStates?: KeyStates<HedgerowNode> | undefined;
     /** The actors that this node serves, each declared with `actor`. The rules of `keyStates` apply to their prefixes. */
     readonly actors?: Actors | undefined;
+    /**
+     * Milliseconds that `stop` gives running activities before it aborts their signals. An attempt that ends so does not count,
+     * and runs again elsewhere. Default 20,000, which fits the 30 s of Kubernetes.
+     */
+    readonly activityGraceMs?: number | undefined;
     /** Called once per change, also when the lease expires and when the node stops. */
     readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
     readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
@@ -3196,4 +3345,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, queueFunctionName, queuedCall, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Actor, ActorCalls, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, AlarmInfo, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCallInfo, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StepInfo, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Activity, ActivityDeclaration, ActivityFailure, Actor, ActorCalls, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, AlarmInfo, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, FinishedActivity, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCallInfo, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StepInfo, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

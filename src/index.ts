@@ -54,6 +54,12 @@ export type {
   QueuedCallInfo,
   StepInfo,
 } from "./api/actor-inspector.ts";
+export type {
+  Activity,
+  ActivityDeclaration,
+  ActivityFailure,
+  FinishedActivity,
+} from "./api/activities.ts";
 export type { ActorParameter } from "./api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors, ErasedActor } from "./api/actors.ts";
 export { actor, method } from "./portable/actors/actor.ts";

@@ -54,6 +54,11 @@ export function checkBytes(what: string, bytes: Uint8Array, maxBytes: number): v
   if (bytes.length > maxBytes) throw tooLargeError(what, bytes.length, maxBytes);
 }
 
+/** Like `checkBytes`, for the UTF-8 of a text. */
+export function checkBytesOfText(what: string, text: string, maxBytes: number): void {
+  if (exceeds(text, maxBytes)) throw tooLargeError(what, Buffer.byteLength(text), maxBytes);
+}
+
 /** Checks a text that must not be empty. */
 export function checkFilled(what: string, text: string, maxBytes: number): void {
   checkText(what, text, maxBytes);

@@ -1,6 +1,7 @@
+import type { ActivityDeclaration, FieldOf, StartOf } from "./activities.ts";
 import type { ActorParameter, CallArguments, MethodArguments } from "./actor-parameters.ts";
 import type { ClusterMember } from "./cluster-member.ts";
-import type { KeyState, KeyStep } from "./key-states.ts";
+import type { ActivityStart, KeyState, KeyStep } from "./key-states.ts";
 
 /**
  * The result of `method`. It must stay an alias of a function's type: only then does the type checker infer the actor's
@@ -12,10 +13,11 @@ export type ActorMethod<
   Result,
   Received = Reply<Awaited<Result>>,
   AlarmName extends string = string,
+  Start extends ActivityStart = ActivityStart,
 > = {
   (
     state: State,
-    step: KeyStep<ClusterMember, AlarmName>,
+    step: KeyStep<ClusterMember, AlarmName, Start>,
     ...args: MethodArguments<Parameters>
   ): Result;
   readonly parameters: Parameters;
@@ -28,10 +30,14 @@ export type ActorMethod<
 export type Reply<Result> = Result extends void ? null : Result;
 
 /** The methods of an actor, by name. */
-export interface ActorMethods<State, AlarmName extends string = string> {
+export interface ActorMethods<
+  State,
+  AlarmName extends string = string,
+  Start extends ActivityStart = ActivityStart,
+> {
   readonly [name: string]: {
     // biome-ignore lint/suspicious/noExplicitAny: each method has its own parameters
-    (state: State, step: KeyStep<ClusterMember, AlarmName>, ...args: any): unknown;
+    (state: State, step: KeyStep<ClusterMember, AlarmName, Start>, ...args: any): unknown;
     readonly parameters: readonly ActorParameter[];
     readonly result?: ActorParameter | undefined;
   };
@@ -42,11 +48,46 @@ export interface Actor<
   State extends object,
   Methods = ActorMethods<State>,
   AlarmName extends string = string,
-> extends Omit<KeyState<State, ClusterMember, AlarmName>, "onMessage"> {
+  ActivityName extends string = string,
+  Declared = unknown,
+> extends Omit<
+  KeyState<State, ClusterMember, AlarmName, NoInfer<StartOf<ActivityName, Declared>>>,
+  "onMessage"
+> {
   /** The state prefix, such as `auctions/`. An actor's key is this prefix and its id. */
   readonly prefix: string;
   /** The methods that callers can use, each declared with `method`. */
   readonly methods: Methods;
+  /**
+   * Up to 64 kinds of slow work, such as calls to other systems, which steps start with `step.start`. A name has up to 64
+   * letters, digits, `_` and `-`, and begins with a letter. An unfinished activity waits while its name has no handler.
+   *
+   * @example
+   * actor({
+   *   prefix: "pages/",
+   *   initial: { status: 0 },
+   *   methods: { check: method([String], (_page, step, url) => step.start("load", url)) },
+   *   activities: {
+   *     load: {
+   *       input: String,
+   *       result: Integer,
+   *       run: async ({ signal }, url) => (await fetch(url, { signal })).status,
+   *       done: (page, _step, status) => void (page.status = status),
+   *     },
+   *   },
+   * });
+   */
+  readonly activities?:
+    | {
+        readonly [Name in ActivityName]: NoInfer<
+          ActivityDeclaration<
+            State,
+            FieldOf<Declared, Name>,
+            KeyStep<ClusterMember, AlarmName, StartOf<ActivityName, Declared>>
+          >
+        >;
+      }
+    | undefined;
 }
 
 /** The value of the option `actors`. */

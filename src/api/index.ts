@@ -1,4 +1,5 @@
 // The types that users see, one file for each feature. `src/index.ts` and `src/client/index.ts` choose what they export.
+export type * from "./activities.ts";
 export type * from "./actor-handles.ts";
 export type * from "./actor-parameters.ts";
 export type * from "./actors.ts";

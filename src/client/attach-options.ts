@@ -1,6 +1,7 @@
 import type { AttachHandlers } from "../api/attached-node.ts";
 import { refuseWait } from "../api/checks/arguments.ts";
 import { usageError } from "../errors.ts";
+import { MAX_ACTIVITY_GRACE_MS } from "../portable/actors/activity-limits.ts";
 import { checkedPrefixes } from "../portable/actors/checked-prefixes.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
@@ -23,6 +24,11 @@ export interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "add
   readonly waitMs?: number | undefined;
   /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * Milliseconds that `close` gives running activities before it aborts their signals. An attempt that ends so does not count,
+   * and runs again elsewhere. Default 20,000, which fits the 30 s of Kubernetes.
+   */
+  readonly activityGraceMs?: number | undefined;
 }
 
 const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions>, OptionRule>> = {
@@ -36,6 +42,10 @@ const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
+  activityGraceMs: [
+    `a number of milliseconds from 0 to ${MAX_ACTIVITY_GRACE_MS}`,
+    (given) => typeof given === "number" && given >= 0 && given <= MAX_ACTIVITY_GRACE_MS,
+  ],
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
 };
 
@@ -43,7 +53,12 @@ const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions
 export function attachOptionsOf(
   address: unknown,
   options: unknown = {},
-): { client: ConnectOptions; handlers: AttachHandlers; wait: CallOptions | null } {
+): {
+  client: ConnectOptions;
+  handlers: AttachHandlers;
+  wait: CallOptions | null;
+  activityGraceMs: number | undefined;
+} {
   const addresses = [address].flat();
   if (!addresses.every((url) => typeof url === "string")) {
     const fix = 'give a URL such as "http://127.0.0.1:9090", or for a worker an array of URLs';
@@ -64,6 +79,7 @@ export function attachOptionsOf(
     background,
     waitMs,
     signal,
+    activityGraceMs,
     ...client
   }: AttachOptions = options;
   const prefixes = checkedPrefixes("attach: ", { keyStates, actors });
@@ -78,5 +94,6 @@ export function attachOptionsOf(
     client: { ...client, addresses },
     handlers: { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, keyStates, actors, onGap },
     wait: background ? null : { timeoutMs: waitMs, signal },
+    activityGraceMs,
   };
 }

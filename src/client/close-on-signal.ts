@@ -11,7 +11,7 @@ import { webRuntime } from "../runtime/web.ts";
 /** A client with the option `closeOnSignal`. */
 interface ClosableClient {
   readonly close: () => Promise<void>;
-  /** Milliseconds that the close may take in addition, for scheduled jobs. */
+  /** Milliseconds that the close may take in addition, for scheduled jobs and activities. */
   readonly graceMs: () => number;
 }
 

@@ -68,6 +68,12 @@ export type {
   QueuedCall,
   QueuedCalls,
 } from "../api/actor-handles.ts";
+export type {
+  Activity,
+  ActivityDeclaration,
+  ActivityFailure,
+  FinishedActivity,
+} from "../api/activities.ts";
 export type { ActorParameter } from "../api/actor-parameters.ts";
 export type { Actor, ActorMethod, Actors } from "../api/actors.ts";
 export { actor, method } from "../portable/actors/actor.ts";

@@ -110,7 +110,7 @@ export async function startNode<N extends HedgerowNode>(
   const http = opening.use(await checked.openHttp?.(runtime.clock));
   let node: N | null = null;
   const stopNode = async () => node?.stop();
-  using program = new ProgramHandlers(checked, runtime.clock, checked.logger);
+  using program = new ProgramHandlers(checked, runtime, checked.logger);
   const { handlers } = program;
   const loginThrottle = new LoginThrottle(runtime.clock);
   const context = { runtime, processNode, starting, isolation, stopNode, handlers, loginThrottle };

@@ -81,6 +81,20 @@ export function ulid(wallMs: number, sequence: number, random5Bits: () => number
   return decodeUtf8(characters);
 }
 
+/** A result of `Random.id` as a UUID of version 7. It keeps the time, the sequence, and 54 of the random bits. */
+export function uuidOf(id: string): string {
+  let bits = 0n;
+  for (const character of id)
+    bits = (bits << 5n) | BigInt(CROCKFORD.indexOf(character.charCodeAt(0)));
+  const hex = (value: bigint, digits: number) =>
+    BigInt.asUintN(4 * digits, value)
+      .toString(16)
+      .padStart(digits, "0");
+  const time = hex(bits >> 80n, 12);
+  const rest = hex((2n << 62n) | BigInt.asUintN(62, bits >> 6n), 16);
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(bits >> 68n, 3)}-${rest.slice(0, 4)}-${rest.slice(4)}`;
+}
+
 function encodeNumber(value: number, start: number, end: number): void {
   for (let rest = value, i = end; i-- > start; rest = Math.floor(rest / 32)) {
     characters[i] = CROCKFORD[rest % 32] as number;

@@ -9,6 +9,7 @@ import type { CheckedKeyState } from "../portable/actors/checked-key-state.ts";
 import { parseJsonObject } from "../portable/values/faithful-json.ts";
 import { KeyStateRunner } from "../portable/actors/run-step.ts";
 import { versionOfFields } from "../portable/actors/state-version.ts";
+import { webRandom } from "../runtime/web.ts";
 import { AttemptBudget } from "./attempt-budget.ts";
 import { type MemoryAlarm, MemoryAlarms, PLAIN } from "./memory-alarms.ts";
 import { MAX_RECORDED_REPLY_BYTES, MemoryCalls } from "./memory-calls.ts";
@@ -23,6 +24,8 @@ export interface MemoryKeyOptions {
   /** The value of `step.node`; undefined: each use fails the step. */
   readonly node: unknown;
 }
+
+const RANDOM = webRandom();
 
 type Order = "due alarm first" | "ignore alarm";
 
@@ -42,6 +45,7 @@ export class MemoryKey {
     this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
       node: () => node,
       clock: { wallMicros: () => clock.nowMs() * 1e3 },
+      random: RANDOM,
       logger: stderrLogger,
     });
   }

@@ -7,7 +7,7 @@ import { stderrLogger } from "../observe/format.ts";
 import { actorCalls, actorKey, sendCall, warningsOf } from "../portable/actors/actor-handle.ts";
 import { type CallId, callIdOf } from "../portable/actors/call-id.ts";
 import { checkedActor } from "../portable/actors/checked-actor.ts";
-import { checkOptionNames } from "../portable/actors/checked-key-state.ts";
+import { checkOptionNames } from "../portable/actors/option-names.ts";
 import { faithfulJson } from "../portable/values/faithful-json.ts";
 import { checkedStateJson, withVersion } from "../portable/values/state-json.ts";
 import { MemoryKey } from "./memory-key.ts";

@@ -1,6 +1,7 @@
 import { type Logger, silentLogger } from "../../src/observe/logger.ts";
 import { checkedPrefixes } from "../../src/portable/actors/checked-prefixes.ts";
 import { KeyStateRunner } from "../../src/portable/actors/run-step.ts";
+import { webRandom } from "../../src/runtime/web.ts";
 
 /** The runner of the options `keyStates` and `actors`. Its own clock stands at 0. */
 export function stepRunnerOf(
@@ -8,5 +9,10 @@ export function stepRunnerOf(
   { node = null, logger = silentLogger }: { node?: unknown; logger?: Logger } = {},
 ): KeyStateRunner {
   const clock = { wallMicros: () => 0 };
-  return new KeyStateRunner(checkedPrefixes("", handlers), { node: () => node, clock, logger });
+  return new KeyStateRunner(checkedPrefixes("", handlers), {
+    node: () => node,
+    clock,
+    random: webRandom(),
+    logger,
+  });
 }

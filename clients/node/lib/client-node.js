@@ -317,6 +317,10 @@ function checkBytes(what, bytes, maxBytes) {
   if (bytes.length > maxBytes)
     throw tooLargeError(what, bytes.length, maxBytes);
 }
+function checkBytesOfText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, utf8Length(text), maxBytes);
+}
 function checkFilled(what, text, maxBytes) {
   checkText(what, text, maxBytes);
   if (text === "")
@@ -615,6 +619,87 @@ function isJsonContainer(given) {
 }
 function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
+}
+
+// src/portable/actors/activity-limits.ts
+var MAX_ACTIVITY_BYTES = 64 * 1024;
+var MAX_ACTOR_ACTIVITIES = 1000;
+var MAX_STEP_INPUT_BYTES = 2 * 1024 * 1024;
+var MAX_ACTIVITY_NAMES = 64;
+var DEFAULT_ACTIVITY_TIMEOUT_MS = 600000;
+var MAX_ACTIVITY_TIMEOUT_MS = 86400000;
+var DEFAULT_MAX_CONCURRENT_ACTIVITIES = 100;
+var MAX_CONCURRENT_ACTIVITIES = 1e5;
+var DEFAULT_ACTIVITY_GRACE_MS = 20000;
+var MAX_ACTIVITY_GRACE_MS = 86400000;
+var MAX_ACTIVITY_WAIT_MS = 5000;
+var MAX_ATTEMPTS_PER_CALL = 256;
+var MAX_FAILED_SEQUENCES = 64;
+function attemptNameOf(token, id) {
+  return `${token} ${id}`;
+}
+function isActivityId(id) {
+  return /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
+}
+
+// src/api/step-runner.ts
+var DEFAULT_ALARM_TIMEOUT_MS = 30000;
+
+// src/portable/actors/alarm-policies.ts
+var MAX_NAMED_ALARMS = 16;
+var MAX_OPTION = 2 ** 31 - 1;
+var DEFAULT_PAUSE_MS = { first: 1000, longest: 600000 };
+var POLICY_OPTIONS = ["attempts", "firstPauseMs", "longestPauseMs", "timeoutMs"];
+function isAlarmName(name) {
+  return typeof name === "string" && /^[A-Za-z][\w-]{0,63}$/.test(name);
+}
+function checkAlarmName(what, name) {
+  const shown = JSON.stringify(name.slice(0, 80));
+  const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
+  if (!isAlarmName(name))
+    throw usageError(`${what} has the invalid name ${shown}: ${fix}`);
+}
+function alarmPoliciesOf(what, declared) {
+  if (declared.length > MAX_NAMED_ALARMS)
+    throw usageError(`${what} has ${declared.length} names: give at most ${MAX_NAMED_ALARMS}`);
+  const policies = new Map;
+  for (const alarm of declared) {
+    const name = JSON.stringify(alarm.name.slice(0, 80));
+    checkAlarmName(what, alarm.name);
+    if (policies.has(alarm.name))
+      throw usageError(`${what} has the name ${name} twice: drop one`);
+    policies.set(alarm.name, policyOf(`${what}.${alarm.name}`, alarm));
+  }
+  return policies.size === 0 ? undefined : policies;
+}
+function policyOf(what, alarm) {
+  for (const option of POLICY_OPTIONS) {
+    const value = alarm[option];
+    if (value === undefined || option === "attempts" && value === Infinity)
+      continue;
+    if (!Number.isInteger(value) || value < 1 || value > MAX_OPTION)
+      throw usageError(`${what}.${option} is invalid: give a whole number from 1 to ${MAX_OPTION}`);
+  }
+  const {
+    attempts = Infinity,
+    firstPauseMs = Math.min(DEFAULT_PAUSE_MS.first, alarm.longestPauseMs ?? Infinity),
+    longestPauseMs = Math.max(DEFAULT_PAUSE_MS.longest, firstPauseMs),
+    timeoutMs = DEFAULT_ALARM_TIMEOUT_MS
+  } = alarm;
+  if (firstPauseMs > longestPauseMs)
+    throw usageError(`${what}: the first pause exceeds the longest: correct one of them`);
+  return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
+}
+function policyToWire(name, { attempts, ...times }) {
+  return { name, ...attempts !== Infinity && { attempts }, ...times };
+}
+
+// src/portable/actors/option-names.ts
+function checkOptionNames(what, given, names) {
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown === undefined)
+    return;
+  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
 }
 
 // src/portable/values/json-depth.ts
@@ -1024,6 +1109,10 @@ function checkTypes(what, parameters, result) {
   if (result !== undefined && !isType(result))
     throw usageError(`${what}: the result has no type: give ${TYPES}`);
 }
+function checkType(what, type) {
+  if (!isType(type))
+    throw usageError(`${what} is no type: give ${TYPES}`);
+}
 function isType(given) {
   const schema = given;
   return BUILT_IN.has(given) || typeof schema?.["~standard"]?.validate === "function";
@@ -1096,11 +1185,18 @@ class ArgumentChecker {
 }
 
 class ResultChecker {
-  method;
+  what;
   #type;
-  constructor(method, type) {
-    this.method = method;
+  constructor(what, type) {
+    this.what = what;
     this.#type = declaredType(type);
+  }
+  findProblem(given) {
+    const result = this.#type.validate(given);
+    if (!("then" in result))
+      return result.issues ? describeMisfit(result.issues[0], given) : null;
+    result.then(undefined, () => {});
+    return null;
   }
   async check(given, fail, site) {
     return await this.#valueOf(given, await this.#type.validate(given), fail, site);
@@ -1112,14 +1208,14 @@ class ResultChecker {
     if (first === undefined)
       return await this.#valueOf(given, result, fail, site);
     const value = await this.check(root[0], fail, site);
-    site.warnings.warnOfNull(site.key, `the result of ${this.method}`, first);
+    site.warnings.warnOfNull(site.key, this.what, first);
     return value;
   }
   async #valueOf(given, result, fail, site) {
     if (result.issues)
-      throw fail(`does not fit its type${describeIssue(result.issues[0], given)}`);
+      throw fail(describeMisfit(result.issues[0], given));
     for (const { path } of await this.#type.dropped.find(given, result.value) ?? [])
-      site.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+      site.warnings.warnOfDroppedField(site.key, this.what, path);
     return result.value;
   }
 }
@@ -1145,6 +1241,9 @@ function fillNull(root, issue) {
 function pathOfIssue(issue) {
   return issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
 }
+function describeMisfit(issue, given) {
+  return `does not fit its type${describeIssue(issue, given)}`;
+}
 function describeIssue(issue, given) {
   const path = pathOfIssue(issue);
   const problem = issue?.message ?? "its schema refuses it";
@@ -1153,6 +1252,106 @@ function describeIssue(issue, given) {
 }
 function fieldText(path) {
   return path.length === 0 ? "" : `, field ${quotePath(path)}`;
+}
+
+// src/portable/activities/checked-activities.ts
+var OPTIONS = ["input", "result", "run", "done", "failed", ...POLICY_OPTIONS, "maxConcurrent"];
+
+class CheckedActivity {
+  name;
+  hasDone;
+  hasFailed;
+  policy;
+  maxConcurrent;
+  #declared;
+  #types;
+  constructor(what, name, given) {
+    this.name = name;
+    if (!isObject(given) || typeof Reflect.get(given, "run") !== "function")
+      throw usageError(`${what} has no handler: give { run }`);
+    checkOptionNames(what, given, OPTIONS);
+    const declared = given;
+    const {
+      timeoutMs = DEFAULT_ACTIVITY_TIMEOUT_MS,
+      maxConcurrent = DEFAULT_MAX_CONCURRENT_ACTIVITIES
+    } = declared;
+    for (const step of ["done", "failed"])
+      if (declared[step] !== undefined && typeof declared[step] !== "function")
+        throw usageError(`${what}.${step} is ${kindOf(declared[step])}: give a function`);
+    checkCount(`${what}.timeoutMs`, timeoutMs, MAX_ACTIVITY_TIMEOUT_MS);
+    checkCount(`${what}.maxConcurrent`, maxConcurrent, MAX_CONCURRENT_ACTIVITIES);
+    const checkerOf = (part) => {
+      const type = declared[part];
+      if (type === undefined)
+        return;
+      checkType(`${what}.${part}`, type);
+      return new ResultChecker(this.#nameOf(part), type);
+    };
+    this.hasDone = declared.done !== undefined;
+    this.hasFailed = declared.failed !== undefined;
+    this.policy = policyOf(what, { ...declared, name, timeoutMs });
+    this.maxConcurrent = maxConcurrent;
+    this.#declared = declared;
+    this.#types = { input: checkerOf("input"), result: checkerOf("result") };
+  }
+  encodeInput(input) {
+    const what = `start: ${this.#nameOf("input")}`;
+    const fail = (problem) => usageError(`${what} ${problem}`);
+    const json = faithfulJson(input ?? null, fail);
+    checkBytesOfText(what, json, MAX_ACTIVITY_BYTES);
+    const problem = this.#types.input?.findProblem(JSON.parse(json)) ?? null;
+    if (problem !== null)
+      throw fail(problem);
+    return json;
+  }
+  async encodeResult(result, site) {
+    const fail = this.#failOf("result");
+    const json = faithfulJson(result ?? null, fail);
+    checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    await this.#types.result?.check(JSON.parse(json), fail, site);
+    return json;
+  }
+  async decode(part, json, site) {
+    const fail = this.#failOf(part);
+    const parsed = JSON.parse(json);
+    checkIntegers(json, parsed, fail);
+    const type = this.#types[part];
+    return type === undefined ? parsed : await type.check(parsed, fail, site);
+  }
+  run(activity, input) {
+    return this.#declared.run(activity, input);
+  }
+  async end(state, step, ended, site) {
+    const { id, name, result, failure } = ended;
+    const activity = { id, name, input: await this.decode("input", ended.input, site) };
+    if (failure !== undefined)
+      await this.#declared.failed?.(state, step, { ...failure }, activity);
+    else
+      await this.#declared.done?.(state, step, await this.decode("result", result, site), activity);
+  }
+  #nameOf(part) {
+    return `the ${part} of the activity ${this.name}`;
+  }
+  #failOf(part) {
+    return (problem) => new HedgerowError("handler_failed", `${this.#nameOf(part)} ${problem}`);
+  }
+}
+function checkedActivities(what, given = {}) {
+  if (!isObject(given))
+    throw usageError(`${what} is ${kindOf(given)}: give an object with { run } for each name`);
+  const entries = Object.entries(given);
+  if (entries.length > MAX_ACTIVITY_NAMES)
+    throw usageError(`${what} has ${entries.length} names: give at most ${MAX_ACTIVITY_NAMES}`);
+  const checked = new Map;
+  for (const [name, declared] of entries) {
+    checkAlarmName(what, name);
+    checked.set(name, new CheckedActivity(`${what}.${name}`, name, declared));
+  }
+  return checked.size === 0 ? undefined : checked;
+}
+function checkCount(what, value, max) {
+  if (!Number.isInteger(value) || value < 1 || value > max)
+    throw usageError(`${what} is invalid: give a whole number from 1 to ${max}`);
 }
 
 // src/runtime/utf8.ts
@@ -1190,7 +1389,7 @@ function findOmitted(methods, call, loss) {
 function runnerOf(name, method) {
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
-  const resultChecker = method.result && new ResultChecker(name, method.result);
+  const resultChecker = method.result && new ResultChecker(`the result of ${name}`, method.result);
   const encode = (result, site) => {
     const json = faithfulJson(result ?? null, fail);
     return resultChecker?.check(JSON.parse(json), fail, site).then(() => json) ?? json;
@@ -1240,55 +1439,6 @@ function textOrNull(data) {
   } catch {
     return null;
   }
-}
-
-// src/api/step-runner.ts
-var DEFAULT_ALARM_TIMEOUT_MS = 30000;
-
-// src/portable/actors/alarm-policies.ts
-var MAX_NAMED_ALARMS = 16;
-var MAX_OPTION = 2 ** 31 - 1;
-var DEFAULT_PAUSE_MS = { first: 1000, longest: 600000 };
-var POLICY_OPTIONS = ["attempts", "firstPauseMs", "longestPauseMs", "timeoutMs"];
-function isAlarmName(name) {
-  return typeof name === "string" && /^[A-Za-z][\w-]{0,63}$/.test(name);
-}
-function checkAlarmName(what, name) {
-  const shown = JSON.stringify(name.slice(0, 80));
-  const fix = "give up to 64 letters, digits, _ and -, and begin with a letter";
-  if (!isAlarmName(name))
-    throw usageError(`${what} has the invalid name ${shown}: ${fix}`);
-}
-function alarmPoliciesOf(what, declared) {
-  if (declared.length > MAX_NAMED_ALARMS)
-    throw usageError(`${what} has ${declared.length} names: give at most ${MAX_NAMED_ALARMS}`);
-  const policies = new Map;
-  for (const alarm of declared) {
-    const name = JSON.stringify(alarm.name.slice(0, 80));
-    checkAlarmName(what, alarm.name);
-    if (policies.has(alarm.name))
-      throw usageError(`${what} has the name ${name} twice: drop one`);
-    policies.set(alarm.name, policyOf(`${what}.${alarm.name}`, alarm));
-  }
-  return policies.size === 0 ? undefined : policies;
-}
-function policyOf(what, alarm) {
-  for (const option of POLICY_OPTIONS) {
-    const value = alarm[option];
-    if (value === undefined || option === "attempts" && value === Infinity)
-      continue;
-    if (!Number.isInteger(value) || value < 1 || value > MAX_OPTION)
-      throw usageError(`${what}.${option} is invalid: give a whole number from 1 to ${MAX_OPTION}`);
-  }
-  const {
-    attempts = Infinity,
-    firstPauseMs = Math.min(DEFAULT_PAUSE_MS.first, alarm.longestPauseMs ?? Infinity),
-    longestPauseMs = Math.max(DEFAULT_PAUSE_MS.longest, firstPauseMs),
-    timeoutMs = DEFAULT_ALARM_TIMEOUT_MS
-  } = alarm;
-  if (firstPauseMs > longestPauseMs)
-    throw usageError(`${what}: the first pause exceeds the longest: correct one of them`);
-  return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
 }
 
 // src/portable/values/nested-kinds.ts
@@ -1928,12 +2078,6 @@ function checkVersion(what, { version = 1, migrate }) {
     throw usageError(`${what}.migrate is ${kindOf(migrate)}: ${fix}`);
   }
 }
-function checkOptionNames(what, given, names) {
-  const unknown = Object.keys(given).find((name) => !names.includes(name));
-  if (unknown === undefined)
-    return;
-  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
-}
 
 // src/portable/actors/checked-actor.ts
 var RESERVED_NAMES = [
@@ -1956,8 +2100,8 @@ function checkedActor(what, given) {
   const known = checkedActors.get(given);
   if (known !== undefined)
     return known;
-  checkOptionNames(what, given, ["prefix", "initial", "methods", ...STATE_OPTIONS]);
-  const { prefix, methods, ...options } = given;
+  checkOptionNames(what, given, ["prefix", "initial", "methods", "activities", ...STATE_OPTIONS]);
+  const { prefix, methods, activities, ...options } = given;
   if (typeof prefix !== "string")
     throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
   checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
@@ -1966,13 +2110,14 @@ function checkedActor(what, given) {
   const keyState = checkedKeyState(what, { ...options, onMessage: handleMessage }, "all");
   const results = new Map(Object.entries(methods).map(([name, { result }]) => [
     name,
-    result && new ResultChecker(name, result)
+    result && new ResultChecker(`the result of ${name}`, result)
   ]));
   const checked = {
     ...keyState,
     handleMessage,
     prefix,
     results,
+    activities: checkedActivities(`${what}.activities`, activities),
     methodNames: [...results.keys()],
     findOmitted: (call, loss) => findOmitted(methods, call, loss)
   };
@@ -2039,30 +2184,121 @@ function replyBytesOf(reply) {
   throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
 }
 
+// src/runtime/runtime.ts
+function backoffMs(random, attempt, baseMs, maxMs) {
+  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
+  return full * (1 - random.next() / 2);
+}
+var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
+var TIME_END = 10;
+var SEQUENCE_END = 14;
+var characters = new Uint8Array(26);
+var lastWallMs = -1;
+function ulid(wallMs, sequence, random5Bits) {
+  if (wallMs !== lastWallMs) {
+    lastWallMs = wallMs;
+    encodeNumber(wallMs, 0, TIME_END);
+  }
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END;i < characters.length; i++) {
+    characters[i] = CROCKFORD[random5Bits() & 31];
+  }
+  return decodeUtf8(characters);
+}
+function uuidOf(id) {
+  let bits = 0n;
+  for (const character of id)
+    bits = bits << 5n | BigInt(CROCKFORD.indexOf(character.charCodeAt(0)));
+  const hex = (value, digits) => BigInt.asUintN(4 * digits, value).toString(16).padStart(digits, "0");
+  const time = hex(bits >> 80n, 12);
+  const rest = hex(2n << 62n | BigInt.asUintN(62, bits >> 6n), 16);
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(bits >> 68n, 3)}-${rest.slice(0, 4)}-${rest.slice(4)}`;
+}
+function encodeNumber(value, start, end) {
+  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32];
+  }
+}
+
+// src/portable/activities/step-activities.ts
+var UTF8 = new TextEncoder;
+
+class StepActivities {
+  declared;
+  random;
+  #started = [];
+  #canceled = new Set;
+  #inputBytes = 0;
+  constructor(declared, random) {
+    this.declared = declared;
+    this.random = random;
+  }
+  get hasStarted() {
+    return this.#started.length > 0;
+  }
+  get change() {
+    return {
+      ...this.hasStarted && { startedActivities: this.#started },
+      ...this.#canceled.size > 0 && { canceledActivities: [...this.#canceled] }
+    };
+  }
+  start(name, given) {
+    const activity = this.declared?.get(name);
+    if (activity === undefined) {
+      const shown = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : kindOf(name);
+      const fix = "correct it, or add it to the activities of an actor";
+      throw usageError(`start: no activity has the name ${shown}: ${fix}`);
+    }
+    if (this.#started.length === MAX_ACTOR_ACTIVITIES)
+      throw tooLargeError2(`an actor has at most ${MAX_ACTOR_ACTIVITIES} unfinished activities`);
+    const input = activity.encodeInput(given);
+    const bytes = this.#inputBytes + UTF8.encode(input).length;
+    if (bytes > MAX_STEP_INPUT_BYTES)
+      throw tooLargeError2(`the inputs of one step have at most ${MAX_STEP_INPUT_BYTES} bytes`);
+    const id = uuidOf(this.random.id());
+    this.#inputBytes = bytes;
+    this.#started.push({ id, name, input });
+    return id;
+  }
+  cancel(id) {
+    if (typeof id !== "string")
+      throw usageError(`cancel: the id is ${kindOf(id)}: give the result of step.start`);
+    if (isActivityId(id))
+      this.#canceled.add(id);
+  }
+}
+function tooLargeError2(limit) {
+  return new HedgerowError("too_large", `start: ${limit}: start the others in later steps`);
+}
+
 // src/portable/actors/step-calls.ts
 var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
-  handlesAlarm;
   declared;
+  random;
   timeMs;
   #plain = {};
   #named = null;
+  #activities = null;
   #deletes = false;
   #phase = "running";
-  constructor(handlesAlarm, declared, timeMs) {
-    this.handlesAlarm = handlesAlarm;
+  constructor(declared, random, timeMs) {
     this.declared = declared;
+    this.random = random;
     this.timeMs = timeMs;
   }
   get change() {
     if (this.#deletes)
       return { delete: true };
-    if (this.#named === null)
+    if (this.#named === null && this.#activities === null)
       return this.#plain;
-    return { ...this.#plain, namedAlarms: [...this.#named.values()] };
+    const named = this.#named && { namedAlarms: [...this.#named.values()] };
+    return { ...this.#plain, ...named, ...this.#activities?.change };
   }
-  get setsAlarm() {
+  get needsState() {
+    if (this.#activities?.hasStarted)
+      return true;
     const sets = ({ alarmInMs }) => alarmInMs !== undefined;
     return sets(this.#plain) || this.#named !== null && [...this.#named.values()].some(sets);
   }
@@ -2088,16 +2324,27 @@ class StepCalls {
       this.checkName("cancelAlarm", name);
     this.#record(name, { cancelAlarm: true });
   }
+  start(name, input) {
+    return this.#activitiesFor("start").start(name, input);
+  }
+  cancel(id) {
+    this.#activitiesFor("cancel").cancel(id);
+  }
   delete() {
     this.#checkRunning("delete");
     this.#deletes = true;
   }
   checkName(method, name) {
-    if (this.declared === undefined || !isAlarmName(name))
+    if (this.declared.namedAlarms === undefined || !isAlarmName(name))
       throw unknownNameError(method, name);
   }
   end() {
     this.#phase = "ended";
+  }
+  #activitiesFor(method) {
+    this.#checkRunning(method);
+    this.#activities ??= new StepActivities(this.declared.activities, this.random);
+    return this.#activities;
   }
   #record(name, change) {
     if (name === undefined)
@@ -2107,10 +2354,10 @@ class StepCalls {
   }
   #checkMaySetAlarm(method, name) {
     this.#checkRunning(method);
-    if (name !== undefined && this.declared?.has(name) !== true)
+    if (name !== undefined && this.declared.namedAlarms?.has(name) !== true)
       throw unknownNameError(method, name);
-    if (name === undefined && !this.handlesAlarm) {
-      const fix = this.declared === undefined ? "add one" : "add one, or give an alarm's name";
+    if (name === undefined && this.declared.alarmTimeoutMs === null) {
+      const fix = this.declared.namedAlarms === undefined ? "add one" : "add one, or give an alarm's name";
       throw usageError(`${method}: the state has no onAlarm: ${fix}`);
     }
     if (this.#deletes)
@@ -2154,6 +2401,12 @@ class KeyStateRunner {
   namedAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.namedAlarms;
   }
+  activities(prefix) {
+    return this.#byPrefix.get(prefix)?.activities;
+  }
+  offeredActivities() {
+    return [...this.#byPrefix].flatMap(([prefix, { activities, warnings }]) => Array.from(activities?.values() ?? [], (declared) => ({ prefix, declared, warnings })));
+  }
   methodsOf(prefix) {
     return this.#byPrefix.get(prefix)?.methodNames;
   }
@@ -2161,7 +2414,7 @@ class KeyStateRunner {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
   async run(request, context) {
-    const { prefix, data, alarmName, state: stored } = request;
+    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
     const keyState = this.#byPrefix.get(prefix);
     if (keyState === undefined)
       throw noStepHandlerError(prefix, "handlers");
@@ -2170,16 +2423,20 @@ class KeyStateRunner {
       throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
     if (data === null && named === undefined && keyState.alarmTimeoutMs === null)
       throw noStepHandlerError(prefix, "onAlarm");
+    const activity = ended && activityFor(prefix, keyState, ended);
     const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, keyState.namedAlarms, timeMs);
+    const calls = new StepCalls(keyState, this.options.random, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node());
+    const isMessage = data !== null && ended === undefined;
     let returned;
     try {
-      if (named !== undefined)
+      if (ended !== undefined)
+        await activity?.end(state, step, ended, { key: context.key, warnings });
+      else if (named !== undefined)
         await named(state, step);
       else if (data === null)
         await handlers.onAlarm?.(state, step);
@@ -2187,11 +2444,11 @@ class KeyStateRunner {
         returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
       const rejection = rejectionIn(cause);
-      if (request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
+      if (isMessage && request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
         const fields = { key: context.key, code: rejection.code, text: rejection.text };
         this.options.logger.warn("a queued call was rejected, and its sender does not learn of it", fields);
       }
-      if (data !== null || rejection === null)
+      if (isMessage || rejection === null)
         throw rejection ?? cause;
       throw new HedgerowError("handler_failed", rejection.message, { cause });
     } finally {
@@ -2204,10 +2461,10 @@ class KeyStateRunner {
     let changed = json.encodeChanged(context.key, state, stored, before, warnings);
     if (changed !== undefined) {
       const losses = objects === null ? [] : json.findLosses(objects);
-      const findOmitted = data === null ? undefined : keyState.findOmitted;
+      const findOmitted = isMessage ? keyState.findOmitted : undefined;
       if (losses.length > 0)
         await json.checkLosses(context.key, losses, (loss) => findOmitted?.(data, loss));
-    } else if (stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before))
+    } else if (stored === null ? calls.needsState : json.mayDecodeDifferently(context.key, stored, before))
       changed = json.encodeChanged(context.key, state, stored, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
@@ -2215,6 +2472,13 @@ class KeyStateRunner {
 function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
   return new HedgerowError("no_handler", `${problem}: correct its actors or keyStates`);
+}
+function activityFor(prefix, { activities }, { name, failure }) {
+  const activity = activities?.get(name);
+  if (activity !== undefined && (failure === undefined || activity.hasFailed))
+    return activity;
+  const step = failure === undefined ? "done" : "failed";
+  throw noStepHandlerError(prefix, `${step} of the activity ${JSON.stringify(name)}`);
 }
 function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   return {
@@ -2235,6 +2499,8 @@ function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
     setAlarm: (delayMs, name) => calls.setAlarm(delayMs, name),
     setAlarmAt: (time, name) => calls.setAlarmAt(time, name),
     cancelAlarm: (name) => calls.cancelAlarm(name),
+    start: (name, input) => calls.start(name, input),
+    cancel: (id) => calls.cancel(id),
     delete: () => calls.delete()
   };
 }
@@ -2287,7 +2553,7 @@ var PEM = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
   (given) => (isText2(given) || isBytes(given)) && `${given}`.includes("-----BEGIN ")
 ];
-var OPTIONS = {
+var OPTIONS2 = {
   token: [
     "a string, or a function that returns one",
     (given) => isText2(given) || isFunction(given)
@@ -2320,7 +2586,7 @@ function connectOptionsOf(first, second = {}) {
   return options;
 }
 function checkClientKinds(what, options, addresses, ownRules) {
-  checkAll(what, "", { ...ownRules, ...OPTIONS }, options);
+  checkAll(what, "", { ...ownRules, ...OPTIONS2 }, options);
   const { tls, fetch: fetch2, closeOnSignal } = options;
   if (closeOnSignal === true && !hasSignals())
     throw usageError(`${what}: closeOnSignal works only on Node, Bun and Deno: drop it, and call close`);
@@ -2348,7 +2614,7 @@ function checkOne(what, name, [fix, is], given) {
 }
 
 // src/client/attach-options.ts
-var OPTIONS2 = {
+var OPTIONS3 = {
   onSend: CALLBACK_RULE,
   onBroadcast: CALLBACK_RULE,
   onStream: CALLBACK_RULE,
@@ -2359,6 +2625,7 @@ var OPTIONS2 = {
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
+  activityGraceMs: [`a number of milliseconds from 0 to ${MAX_ACTIVITY_GRACE_MS}`, (given) => typeof given === "number" && given >= 0 && given <= MAX_ACTIVITY_GRACE_MS],
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal]
 };
 function attachOptionsOf(address, options = {}) {
@@ -2369,7 +2636,7 @@ function attachOptionsOf(address, options = {}) {
   }
   if (!isObject(options))
     throw usageError(`attach: options are ${kindOf(options)}: give an object`);
-  checkClientKinds("attach", options, addresses, OPTIONS2);
+  checkClientKinds("attach", options, addresses, OPTIONS3);
   const {
     onSend,
     onBroadcast,
@@ -2382,6 +2649,7 @@ function attachOptionsOf(address, options = {}) {
     background,
     waitMs,
     signal,
+    activityGraceMs,
     ...client
   } = options;
   const prefixes = checkedPrefixes("attach: ", { keyStates, actors });
@@ -2395,7 +2663,8 @@ function attachOptionsOf(address, options = {}) {
   return {
     client: { ...client, addresses },
     handlers: { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, keyStates, actors, onGap },
-    wait: background ? null : { timeoutMs: waitMs, signal }
+    wait: background ? null : { timeoutMs: waitMs, signal },
+    activityGraceMs
   };
 }
 
@@ -2749,33 +3018,6 @@ var realTime = {
     return () => clearImmediate(immediate);
   }
 };
-
-// src/runtime/runtime.ts
-function backoffMs(random, attempt, baseMs, maxMs) {
-  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
-  return full * (1 - random.next() / 2);
-}
-var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
-var TIME_END = 10;
-var SEQUENCE_END = 14;
-var characters = new Uint8Array(26);
-var lastWallMs = -1;
-function ulid(wallMs, sequence, random5Bits) {
-  if (wallMs !== lastWallMs) {
-    lastWallMs = wallMs;
-    encodeNumber(wallMs, 0, TIME_END);
-  }
-  encodeNumber(sequence, TIME_END, SEQUENCE_END);
-  for (let i = SEQUENCE_END;i < characters.length; i++) {
-    characters[i] = CROCKFORD[random5Bits() & 31];
-  }
-  return decodeUtf8(characters);
-}
-function encodeNumber(value, start, end) {
-  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
-    characters[i] = CROCKFORD[rest % 32];
-  }
-}
 
 // src/runtime/web.ts
 var clock = {
@@ -4410,7 +4652,14 @@ function closeAtSignals(client, closed) {
 function erasedActorOf(response) {
   const { hadState = false, alarms = 0, ids = 0, queuedCalls = 0, activities = 0 } = response;
   const found = response.found === true || hadState || alarms + ids + queuedCalls > 0;
-  return { found, hadState, alarms, ids, ...queuedCalls > 0 && { queuedCalls }, ...activities > 0 && { activities } };
+  return {
+    found,
+    hadState,
+    alarms,
+    ids,
+    ...queuedCalls > 0 && { queuedCalls },
+    ...activities > 0 && { activities }
+  };
 }
 
 // src/runtime/reject-after-tick.ts
@@ -9206,8 +9455,8 @@ var MAX_COUNT = 1e6;
 function scheduleRules(name, options) {
   const { attempts = 3, retries = 0, timeoutMs = Infinity, catchUp = true, graceMs = 0 } = options;
   checkScheduleName(name);
-  checkCount("attempts", attempts, 1);
-  checkCount("retries", retries, 0);
+  checkCount2("attempts", attempts, 1);
+  checkCount2("retries", retries, 0);
   if (timeoutMs !== Infinity)
     checkDuration("timeoutMs", timeoutMs, 1);
   checkDuration("graceMs", graceMs, 0);
@@ -9227,7 +9476,7 @@ function checkScheduleName(name) {
   }
   checkName(`${SCHEDULE_PREFIX}${name}`, "schedule name");
 }
-function checkCount(option, count, min) {
+function checkCount2(option, count, min) {
   if (Number.isInteger(count) && count >= min && count <= MAX_COUNT)
     return;
   const fix = `give a whole number from ${min} to ${MAX_COUNT}`;
@@ -13093,6 +13342,7 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
   const clientWith = (changed) => clientOf(calls.with(changed), clock);
   const holding = clientWith({ graceMs: 0 });
   const renewer = new Renewer(clock, random, addresses);
+  const sharedRenewals = checked.shareRequests ? claimRenewals(calls) : undefined;
   const { worker, processZone } = platform;
   const waits = new ProgramWaits(clock, shutdown, "the client is closed");
   const claims = new ClientClaims({
@@ -13103,7 +13353,7 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     timeoutMs,
     holding,
     renewer,
-    sharedRenewals: checked.shareRequests ? claimRenewals(calls) : undefined,
+    sharedRenewals,
     trying: client,
     acquiring: clientWith({ retries: urls.length - 1 }),
     newOwner: () => `${worker.replace(/\s/g, "") || "client"}/${random.id()}`,
@@ -13164,6 +13414,9 @@ function createRemoteParts({ tls, logger: givenLogger, onEphemeralLost, ...optio
     http,
     calls,
     client,
+    holding,
+    renewer,
+    sharedRenewals,
     waits,
     work,
     keys,
@@ -13221,8 +13474,9 @@ class RemoteCluster {
     });
     const { runtime, timeoutMs, schedules } = this.parts;
     this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs });
+    const graceMs = () => Math.max(schedules.graceMs, this.attached?.graceMs ?? 0);
     if (closeOnSignal === true)
-      closeAtSignals({ close: this.close, graceMs: () => schedules.graceMs }, shutdown);
+      closeAtSignals({ close: this.close, graceMs }, shutdown);
   }
   put = (key, value, options) => this.call(() => {
     checkArguments("put", { key, value }, options, OPTIONS_OF.put);
@@ -13907,11 +14161,8 @@ function stateHandlersOf(steps) {
   const handlers = steps.prefixes.map((prefix) => {
     const version = steps.versionOf(prefix) ?? 1;
     const timeoutMs = steps.alarmTimeoutMs(prefix);
-    const named = Array.from(steps.namedAlarms(prefix) ?? [], ([name, { attempts, ...times }]) => ({
-      name,
-      ...attempts !== Infinity && { attempts },
-      ...times
-    }));
+    const named = Array.from(steps.namedAlarms(prefix) ?? [], ([name, policy]) => policyToWire(name, policy));
+    const activities = Array.from(steps.activities?.(prefix) ?? [], ([name, { hasDone, hasFailed }]) => ({ name, hasDone, hasFailed }));
     const methods = steps.methodsOf?.(prefix);
     return {
       prefix,
@@ -13920,6 +14171,7 @@ function stateHandlersOf(steps) {
       version: version === 1 ? 0 : version,
       maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
       ...named.length > 0 && { namedAlarms: { handlers: named } },
+      ...activities.length > 0 && { activities },
       ...methods && { methods: { names: [...methods] } }
     };
   });
@@ -14254,7 +14506,7 @@ class ResultSender {
   }
   #takeBatch() {
     let bytes = 0;
-    const end = this.#waiting.findIndex(({ result, rejection, change }, index) => {
+    const end = this.#waiting.findIndex(({ result, rejection, changeWithActivities, change = changeWithActivities }, index) => {
       if (result.case === "reply")
         bytes += result.value.length;
       if (result.case === "failure")
@@ -14263,6 +14515,8 @@ class ResultSender {
         bytes += utf8Length(rejection.code + rejection.text);
       if (change?.state !== undefined)
         bytes += utf8Length(change.state);
+      for (const { input } of change?.startedActivities ?? [])
+        bytes += utf8Length(input);
       return index === MAX_RESULTS || index > 0 && bytes > MAX_BYTES3;
     });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
@@ -14295,7 +14549,7 @@ class ResultSender {
   }
 }
 function withoutReply(refused) {
-  const { number, result, change } = refused;
+  const { number, result, changeWithActivities, change = changeWithActivities } = refused;
   if (result.case !== "reply")
     return refused;
   const what = change === undefined ? "the reply" : "the step's result";
@@ -14750,11 +15004,11 @@ class DeliveryRunner {
       return;
     const { kind, key, id, step, stream } = delivery;
     const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
-    const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
     const fields = {
-      handler: stepHandler ?? names[kind],
+      handler: step === undefined ? names[kind] : stepHandlerOf(step),
       ...key && { key },
       ...step?.alarmName && { alarm: step.alarmName },
+      ...step?.activityEnd && { activity: step.activityEnd.name },
       id
     };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
@@ -14767,6 +15021,11 @@ class DeliveryRunner {
     }
   }
 }
+function stepHandlerOf({ isAlarm, activityEnd }) {
+  if (activityEnd !== undefined)
+    return activityEnd.outcome.case === "result" ? "done" : "failed";
+  return isAlarm ? "onAlarm" : "onMessage";
+}
 function isAttempt(step) {
   return step?.isAlarm === true || step?.isQueued === true;
 }
@@ -14778,7 +15037,7 @@ function isWanted({ delivery: { kind, step, stream }, operation }) {
   const { timeoutMs } = operation;
   return !isAttempt(step) || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs);
 }
-function stepRequestOf({ prefix, state, isAlarm, isQueued, alarmName, alarmTime, namedAlarms, timeMs }, data) {
+function stepRequestOf({ prefix, state, isAlarm, isQueued, alarmName, alarmTime, namedAlarms, timeMs, activityEnd }, data) {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
   const namedAlarmTimes = namedAlarms && new Map(namedAlarms.times.map(({ name, atMs }) => [name, atMs]));
   return {
@@ -14786,11 +15045,19 @@ function stepRequestOf({ prefix, state, isAlarm, isQueued, alarmName, alarmTime,
     state: state ?? null,
     data: isAlarm ? null : data,
     isQueued,
+    endedActivity: activityEnd && endedActivityOf(activityEnd),
     alarmName,
     alarmAt,
     namedAlarmTimes,
     timeMs
   };
+}
+function endedActivityOf({ id, name, input, outcome }) {
+  if (outcome.case !== "failure")
+    return { id, name, input, result: outcome.value ?? "null" };
+  const { reason, message, code, hasBegun, attempts } = outcome.value;
+  const failure = { reason, message, code, hasBegun, attempts };
+  return { id, name, input, failure };
 }
 function stepResult({ grant, operation, maxReplyBytes }, outcome) {
   const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
@@ -14809,9 +15076,12 @@ function stepResult({ grant, operation, maxReplyBytes }, outcome) {
     cancelAlarm: each.cancelAlarm ?? false
   }));
   const namedAlarms = changes && create14(NamedAlarmChangesSchema, { changes });
-  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
-  const activities = { startedActivities: [], canceledActivities: [] };
-  return { ...replyResult(reply, maxReplyBytes), change: { ...change, ...activities } };
+  const startedActivities = outcome.startedActivities?.map((each) => create14(ActivityStartSchema, each)) ?? [];
+  const canceledActivities = [...outcome.canceledActivities ?? []];
+  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, startedActivities, canceledActivities, delete: deletes };
+  const result = replyResult(reply, maxReplyBytes);
+  const hasActivities = startedActivities.length > 0 || canceledActivities.length > 0;
+  return hasActivities ? { ...result, changeWithActivities: change } : { ...result, change };
 }
 function replyResult(value, maxBytes) {
   checkBytes("reply", value, maxBytes);
@@ -15169,6 +15439,7 @@ class AttachedMember {
   #attachment = null;
   #members = [];
   #isInBackground = false;
+  #isCloseCalled = false;
   #loggedRoles = new Set;
   #taskFailures = noFailures();
   constructor(options) {
@@ -15225,6 +15496,9 @@ class AttachedMember {
   get callers() {
     return this.#deliveries.callers;
   }
+  get graceMs() {
+    return this.options.activities?.maxCloseMs ?? 0;
+  }
   get isReady() {
     return this.#readiness.isReady;
   }
@@ -15273,13 +15547,16 @@ class AttachedMember {
     this.#taskFailures[kind]++;
   }
   async close(waits) {
-    if (!this.#closing.signal.aborted)
+    if (!this.#isCloseCalled)
       this.#close(waits);
     if (this.#closed.signal.aborted)
       return;
     await new Promise((resolve) => onAbort(this.#closed.signal, resolve));
   }
   async #close(waits) {
+    this.#isCloseCalled = true;
+    if (this.options.activities !== undefined)
+      await this.options.activities.close();
     const reason = new HedgerowError("stopped", "the client is closed");
     const { clock } = this.options.runtime;
     const attachment = this.#attachment;
@@ -15332,6 +15609,7 @@ class AttachedMember {
           this.#notifyGap();
         this.#readiness.onStreamOpened();
         this.#loop.onStreamOpened();
+        this.#ready.promise.then(() => this.options.activities?.start());
       },
       onGap: () => this.#notifyGap(),
       onSuccess: (method) => {
@@ -15418,6 +15696,497 @@ function attachmentCallsOf(repeating, openShortcut) {
   };
 }
 
+// src/portable/activities/activity-worker.ts
+import { create as create18 } from "@bufbuild/protobuf";
+import { durationFromMs as durationFromMs8, durationMs as durationMs12 } from "@bufbuild/protobuf/wkt";
+
+// src/portable/activities/call-failures.ts
+var PAUSE_MS7 = { first: 25, longest: 1000 };
+var PATIENCE_MS2 = 15000;
+
+class CallFailures {
+  runtime;
+  logger;
+  problem;
+  #count = 0;
+  #since = 0;
+  #hasWarned = false;
+  constructor(runtime, logger, problem) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.problem = problem;
+  }
+  onSuccess() {
+    if (this.#hasWarned)
+      this.logger.info("the nodes serve this process's activities again");
+    this.#count = 0;
+    this.#hasWarned = false;
+  }
+  async pauseAfter(thrown, signal) {
+    const now = this.runtime.clock.now();
+    const error = HedgerowError.from(thrown);
+    if (this.#count === 0)
+      this.#since = now;
+    const isDue = now - this.#since >= PATIENCE_MS2 || error.code === "forbidden";
+    const level = isDue && !this.#hasWarned ? "warn" : "debug";
+    this.#hasWarned ||= isDue;
+    this.logger[level](`${this.problem}: trying again`, errorFields(error));
+    await sleepWithBackoff(this.runtime, this.#count++, PAUSE_MS7, signal).catch(() => {});
+  }
+}
+
+// src/portable/activities/outcome-sender.ts
+import { create as create16 } from "@bufbuild/protobuf";
+var MAX_IN_FLIGHT3 = 4;
+var MAX_CHARACTERS = 512 * 1024;
+var TIMEOUT_MS = { first: 2000, longest: 16000 };
+
+class OutcomeSender {
+  runtime;
+  logger;
+  calls;
+  #waiting = new Set;
+  #senders = new CallGate;
+  #closed = new AbortController;
+  #failures;
+  #unsent = 0;
+  #isStarting = false;
+  constructor(runtime, logger, calls) {
+    this.runtime = runtime;
+    this.logger = logger;
+    this.calls = calls;
+    this.#failures = new CallFailures(runtime, logger, "the ends of activities cannot be stored");
+  }
+  add({ prefix, key, id, fence }, outcome, lock) {
+    this.#waiting.add({ attempt: { prefix, key, id, token: fence?.token ?? "", outcome }, lock });
+    this.#unsent++;
+    if (!this.#isStarting && this.#senders.count < MAX_IN_FLIGHT3)
+      this.#sendWaiting();
+  }
+  async close(limitMs) {
+    await this.#senders.drained(this.runtime.clock, limitMs);
+    if (this.#unsent > 0) {
+      const problem = "the ends of activities were not stored before the close, so they may run again";
+      this.logger.warn(`${problem}: check the nodes and their database`, { activities: this.#unsent });
+    }
+    this.#closed.abort(new HedgerowError("stopped", "the process has closed"));
+  }
+  async #sendWaiting() {
+    const leave = this.#senders.enter();
+    this.#isStarting = true;
+    await null;
+    this.#isStarting = false;
+    while (this.#waiting.size > 0) {
+      const batch = this.#takeBatch();
+      await this.#send(batch.map(({ attempt }) => attempt));
+      for (const { lock } of batch)
+        lock?.drop();
+      this.#unsent -= batch.length;
+    }
+    leave();
+  }
+  #takeBatch() {
+    const batch = [];
+    let characters = 0;
+    for (const unsent of this.#waiting) {
+      characters += charactersOf(unsent.attempt);
+      if (batch.length === MAX_ATTEMPTS_PER_CALL || characters > MAX_CHARACTERS)
+        break;
+      batch.push(unsent);
+      this.#waiting.delete(unsent);
+    }
+    return batch;
+  }
+  async #send(batch) {
+    const { signal } = this.#closed;
+    let attempts = batch;
+    let timeoutMs = TIMEOUT_MS.first;
+    while (!signal.aborted) {
+      try {
+        await this.calls.finish(create16(FinishActivitiesRequestSchema, { attempts }), { timeoutMs, signal });
+        return this.#failures.onSuccess();
+      } catch (error) {
+        if (HedgerowError.is(error, "too_large")) {
+          if (attempts.length > 1)
+            return await this.#sendHalves(attempts);
+          attempts = attempts.map(withoutResult);
+        }
+        if (HedgerowError.is(error, "timeout", "outcome_unknown"))
+          timeoutMs = Math.min(2 * timeoutMs, TIMEOUT_MS.longest);
+        if (!signal.aborted)
+          await this.#failures.pauseAfter(error, signal);
+      }
+    }
+  }
+  async #sendHalves(attempts) {
+    const half = Math.floor(attempts.length / 2);
+    await this.#send(attempts.slice(0, half));
+    await this.#send(attempts.slice(half));
+  }
+}
+function charactersOf({ prefix, key, outcome }) {
+  const text = outcome.case === "rejection" ? outcome.value.text : outcome.value;
+  return prefix.length + key.length + (typeof text === "string" ? text.length : 0);
+}
+function withoutResult(attempt) {
+  if (attempt.outcome.case !== "result")
+    return attempt;
+  const value = "the result is too large for a proxy before the node: raise the proxy's limit";
+  return { ...attempt, outcome: { case: "failure", value } };
+}
+
+// src/portable/activities/running-attempt.ts
+import { create as create17 } from "@bufbuild/protobuf";
+var LINGER_MS2 = 5000;
+var CLOSE_LINGER_MS = 1000;
+var MAX_FAILURE_CHARACTERS2 = 500;
+var REFUSED3 = { case: "refused", value: true };
+var INTERRUPTED = { case: "interrupted", value: true };
+var CRASHED = { case: "crashed", value: true };
+
+class RunningAttempt {
+  context;
+  offered;
+  attempt;
+  onEnded;
+  lock;
+  #fence;
+  #controller = new AbortController;
+  #timers = [];
+  #phase = "waiting";
+  #decided = null;
+  constructor(context, offered, attempt, granted, onEnded) {
+    this.context = context;
+    this.offered = offered;
+    this.attempt = attempt;
+    this.onEnded = onEnded;
+    this.#fence = granted.fence;
+    this.lock = context.keepLock({
+      ...granted,
+      onLost: (reason, blockedMs) => this.#onLockLost(reason, blockedMs)
+    });
+  }
+  async run() {
+    const { declared, warnings } = this.offered;
+    const { key } = this.attempt;
+    try {
+      const input = await declared.decode("input", this.attempt.input, { key, warnings });
+      const returned = await this.context.pacer.run(null, () => this.#begin(input));
+      if (this.#phase === "ended")
+        return;
+      this.#end(this.#decided ?? { case: "result", value: await declared.encodeResult(returned, { key, warnings }) });
+    } catch (thrown) {
+      this.lock.check();
+      this.#end(this.#outcomeOfThrow(thrown));
+    }
+  }
+  cancel() {
+    if (this.#phase === "waiting")
+      this.#end(REFUSED3);
+    else if (!this.#controller.signal.aborted)
+      this.#controller.abort(new HedgerowError("canceled", "the activity was canceled"));
+  }
+  refuseUnlessBegun() {
+    if (this.#phase === "waiting")
+      this.#end(REFUSED3);
+  }
+  interrupt(reason) {
+    this.#signal(reason, INTERRUPTED, CLOSE_LINGER_MS);
+  }
+  #begin(input) {
+    this.lock.check();
+    if (this.#phase === "ended")
+      return;
+    const { clock, node, runHandler } = this.context;
+    const { declared } = this.offered;
+    const { id, key, name, attempt, traceparent } = this.attempt;
+    const signal = checkOnRead(this.#controller.signal, () => this.lock.check());
+    const activity = addNode({ id, key, name, attempt, signal, fence: this.#fence }, node());
+    this.#phase = "running";
+    this.#timers.push(clock.schedule(declared.policy.timeoutMs, () => this.#onTimeout()));
+    return runHandler(traceparent, () => declared.run(activity, input));
+  }
+  #outcomeOfThrow(thrown) {
+    const { signal } = this.#controller;
+    const rejection = rejectionIn(thrown);
+    if (rejection === null && !(signal.aborted && isAbortError(signal, thrown)))
+      this.#warn("an activity has failed", thrownFields(thrown));
+    if (this.#decided !== null)
+      return this.#decided;
+    if (rejection === null)
+      return failureOf2(thrown);
+    const { code, text } = rejection;
+    return { case: "rejection", value: create17(RejectionSchema, { code, text }) };
+  }
+  #onTimeout() {
+    const problem = `not done within ${this.offered.declared.policy.timeoutMs} ms`;
+    const reason = new HedgerowError("timeout", `${problem}: shorten the activity, or raise its timeoutMs`);
+    if (!this.#controller.signal.aborted)
+      this.#warn("an activity has failed", { error: reason.message });
+    this.#signal(reason, failureOf2(reason), LINGER_MS2);
+  }
+  #onLockLost(reason, blockedMs) {
+    if (this.#phase === "running" && !this.#controller.signal.aborted) {
+      const fix = blockedMs > 0 ? BLOCKED_FIX : "if it happens again, check the nodes, their database and the network";
+      this.#warn(`an activity has lost its lock: ${fix}`, { error: reason.message });
+    }
+    this.#signal(reason, blockedMs > 0 ? CRASHED : INTERRUPTED, LINGER_MS2);
+  }
+  #signal(reason, outcome, lingerMs) {
+    if (this.#phase !== "running")
+      return this.#end(REFUSED3);
+    const giveUp = () => {
+      this.#warn("an activity still runs after its signal has aborted: end it when the signal aborts", {});
+      this.#end(this.#decided ?? outcome);
+    };
+    this.#timers.push(this.context.clock.schedule(lingerMs, giveUp));
+    if (this.#controller.signal.aborted)
+      return;
+    this.#decided = outcome;
+    this.#controller.abort(reason);
+  }
+  #end(outcome) {
+    if (this.#phase === "ended")
+      return;
+    this.#phase = "ended";
+    for (const timer of this.#timers)
+      timer.cancel();
+    this.onEnded(outcome);
+  }
+  #warn(message, fields) {
+    const { prefix, key, name, id, attempt } = this.attempt;
+    this.context.warner.warn(`${prefix} ${name} ${message}`, message, { key, activity: name, id, attempt, ...fields });
+  }
+}
+function failureOf2(thrown) {
+  return { case: "failure", value: truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS2) };
+}
+
+// src/portable/activities/activity-worker.ts
+var RESPONSE_MS2 = 3000;
+var FAILED_FOR_MS = 60000;
+var MIN_IDLE_MS = 20;
+var WITHDRAW_MS = 500;
+var FLUSH_MS = 2000;
+var MAX_PROCESS_CHARACTERS = 80;
+
+class ActivityWorker {
+  options;
+  #id;
+  #offers = new Map;
+  #attempts = new Map;
+  #unended = new CallGate;
+  #context;
+  #outcomes;
+  #failures;
+  #phase = "new";
+  #interruption = new AbortController;
+  #sequence = 0;
+  #failed = [];
+  #knownCanceled = [];
+  #withdrawn = Promise.withResolvers();
+  #hasWithdrawn = false;
+  #closed = null;
+  constructor(options) {
+    this.options = options;
+    const { runtime, logger, calls, keepLock, node, runHandler } = options;
+    const { clock } = runtime;
+    this.#id = runtime.random.id();
+    for (const offered of options.activities)
+      this.#offers.set(offerNameOf(offered.prefix, offered.declared.name), { ...offered, running: 0 });
+    const warner = new RateLimitedWarner(clock, logger);
+    this.#context = { clock, warner, pacer: new HandlerPacer(clock), keepLock, node, runHandler };
+    this.#outcomes = new OutcomeSender(runtime, logger, calls);
+    this.#failures = new CallFailures(runtime, logger, "activities cannot begin");
+  }
+  get maxCloseMs() {
+    return Math.max(WITHDRAW_MS, this.#graceMs + CLOSE_LINGER_MS) + FLUSH_MS;
+  }
+  get #graceMs() {
+    return this.options.graceMs ?? DEFAULT_ACTIVITY_GRACE_MS;
+  }
+  start() {
+    if (this.#phase !== "new")
+      return;
+    this.#phase = "open";
+    this.#poll();
+  }
+  close() {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+  async #close() {
+    const { runtime: { clock }, waits } = this.options;
+    if (this.#phase === "new")
+      this.#withdrawn.resolve();
+    this.#phase = "closing";
+    const reason = new HedgerowError("stopped", "the process is stopping");
+    const grace = new AbortController;
+    waits?.spareJob(grace.signal);
+    this.#interruption.abort(reason);
+    const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
+    for (const attempt of this.#attempts.values())
+      attempt.refuseUnlessBegun();
+    await this.#unended.drained(clock, this.#graceMs);
+    grace.abort(reason);
+    for (const attempt of this.#attempts.values())
+      attempt.interrupt(reason);
+    await this.#unended.drained(clock, 2 * CLOSE_LINGER_MS);
+    await withdrawn;
+    this.#phase = "closed";
+    this.#interruption.abort(reason);
+    await this.#outcomes.close(FLUSH_MS);
+  }
+  async #poll() {
+    const { runtime: { clock }, calls } = this.options;
+    let wasIdle = false;
+    while (this.#phase !== "closed") {
+      if (this.#interruption.signal.aborted)
+        this.#interruption = new AbortController;
+      const { signal } = this.#interruption;
+      const isClosing = this.#phase === "closing";
+      const request = this.#nextRequest(isClosing);
+      const sentAt = clock.now();
+      let response;
+      try {
+        response = await calls.acquire(request, { timeoutMs: MAX_ACTIVITY_WAIT_MS + RESPONSE_MS2, signal });
+      } catch (error) {
+        this.#failed.push({ sequence: request.sequence, at: clock.now() });
+        if (!signal.aborted)
+          await this.#failures.pauseAfter(error, signal);
+        continue;
+      }
+      this.#failures.onSuccess();
+      this.#accept(response, sentAt);
+      this.#hasWithdrawn = isClosing;
+      if (isClosing)
+        this.#withdrawn.resolve();
+      const isIdle = response.attempts.length === 0;
+      const pauseMs = isIdle && wasIdle ? sentAt + MIN_IDLE_MS - clock.now() : 0;
+      wasIdle = isIdle;
+      if (pauseMs > 0)
+        await sleep(clock, pauseMs, signal).catch(() => {});
+    }
+  }
+  #nextRequest(isClosing) {
+    const listedSince = this.options.runtime.clock.now() - FAILED_FOR_MS;
+    this.#failed = this.#failed.filter(({ at }) => at > listedSince).slice(-MAX_FAILED_SEQUENCES);
+    const isUrgent = isClosing && !this.#hasWithdrawn;
+    return create18(AcquireActivitiesRequestSchema, {
+      worker: this.#id,
+      process: truncate(this.options.process, MAX_PROCESS_CHARACTERS),
+      sequence: ++this.#sequence,
+      failedSequences: this.#failed.map(({ sequence }) => sequence),
+      offers: Array.from(this.#offers.values(), ({ prefix, declared, running }) => ({
+        prefix,
+        handler: policyToWire(declared.name, declared.policy),
+        capacity: isClosing ? 0 : Math.max(0, declared.maxConcurrent - running)
+      })),
+      knownCanceled: this.#knownCanceled,
+      wait: durationFromMs8(isUrgent ? 0 : MAX_ACTIVITY_WAIT_MS)
+    });
+  }
+  #accept({ attempts, canceled, lease, heldFor }, sentAt) {
+    const leaseMs = lease === undefined ? 0 : durationMs12(lease);
+    const deadline = sentAt + (heldFor === undefined ? 0 : durationMs12(heldFor));
+    for (const attempt of attempts)
+      this.#begin(attempt, leaseMs, deadline);
+    this.#knownCanceled = canceled;
+    for (const name of canceled)
+      this.#attempts.get(name)?.cancel();
+  }
+  #begin(attempt, leaseMs, deadline) {
+    const offer = this.#offers.get(offerNameOf(attempt.prefix, attempt.name));
+    const remainingMs = Math.floor(deadline - this.options.runtime.clock.now());
+    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2)
+      return this.#outcomes.add(attempt, REFUSED3, null);
+    const fence = { name: attempt.fence.name, token: attempt.fence.token };
+    const name = attemptNameOf(fence.token, attempt.id);
+    const leave = this.#unended.enter();
+    const granted = { fence, leaseMs, remainingMs };
+    const running = new RunningAttempt(this.#context, offer, attempt, granted, (outcome) => {
+      this.#attempts.delete(name);
+      this.#outcomes.add(attempt, outcome, running.lock);
+      leave();
+    });
+    this.#attempts.set(name, running);
+    offer.running++;
+    running.run().then(() => offer.running--);
+  }
+}
+function offerNameOf(prefix, name) {
+  return `${name} ${prefix}`;
+}
+
+// src/client/lease/attempt-locks.ts
+import { durationFromMs as durationFromMs9 } from "@bufbuild/protobuf/wkt";
+function attemptLocks(renewer, renewalsOf) {
+  const { clock } = renewer;
+  return ({ fence, leaseMs, remainingMs, onLost }) => {
+    const lose = (error) => {
+      if (lease.hasEnded)
+        return;
+      const { group, renewedAt, deadline, failure } = lease;
+      const hasExpired = lease.remainingMs <= 0;
+      const blockedMs = hasExpired ? group?.blocks.blockedMsOfLease(renewedAt, deadline) ?? 0 : 0;
+      const cause = blockedMs > 0 ? blockedText(blockedMs) : failure?.message;
+      const expired = `not renewed in time${cause === undefined ? "" : `: ${cause}`}`;
+      lease.end();
+      const why = error === undefined || blockedMs > 0 ? expired : error.facts?.why ?? error.message;
+      onLost(claimLostError("the lock of the activity's attempt", why), blockedMs);
+    };
+    const grant = { lease: durationFromMs9(remainingMs), sentAt: clock.now(), wantedMs: leaseMs };
+    const lease = new ClaimLease(clock, { ...grant, ...renewalsOf({ ...fence, leaseMs }) }, lose);
+    renewer.keep(lease);
+    return {
+      check: () => lease.remainingMs > 0 ? undefined : lose(),
+      drop: () => lease.end()
+    };
+  };
+}
+
+// src/client/attach/client-activities.ts
+function clientActivityWorker({ runtime, logger, calls, waits, work, holding, renewer, sharedRenewals }, options) {
+  if (options.activities.length === 0)
+    return;
+  return new ActivityWorker({
+    ...options,
+    runtime,
+    logger,
+    waits,
+    calls: activityCallsOf(calls),
+    keepLock: attemptLocks(renewer, ({ name, leaseMs, token }) => {
+      const lock = lockCalls({ name, leaseMs, label: "" });
+      const claim = { id: token, hold: "" };
+      return {
+        renew: (call) => lock.renew(holding, claim, call),
+        shared: sharedRenewals && { kind: lock.kind, renewals: sharedRenewals, item: lock.renewalOf(claim) }
+      };
+    }),
+    runHandler: (traceparent, handler) => inProgramTrace({ traceparent }, () => work.run(handler))
+  });
+}
+function activityCallsOf(calls) {
+  const { acquireActivities, finishActivities } = ActorService.method;
+  const { addresses } = calls;
+  const attempt = async (call, send) => {
+    const url = addresses.current;
+    try {
+      return await send(url);
+    } catch (error) {
+      if (!call.signal.aborted && !HedgerowError.is(error, "forbidden", "too_large")) {
+        addresses.leave(url);
+        addresses.reconnect(url);
+      }
+      throw withFix(error);
+    }
+  };
+  return {
+    acquire: (request, call) => attempt(call, (onlyAt) => calls.unary(acquireActivities, request, { ...call, onlyAt })),
+    finish: (request, call) => attempt(call, (onlyAt) => calls.unary(finishActivities, request, { ...call, onlyAt }))
+  };
+}
+
 // src/client/attach/serve-stream.ts
 async function serveStream(calls, { delivery: { stream, from }, grant, operation, maxReplyBytes }, handler) {
   const { id = "", metadata = {}, batchBytes = 0 } = stream ?? {};
@@ -15464,18 +16233,22 @@ class AttachedCluster extends RemoteCluster {
       throw error;
     }
   }
-  constructor({ client, handlers }, platform) {
+  constructor({ client, handlers, activityGraceMs }, platform) {
     super(client, platform);
     const { runtime, logger, calls, work } = this.parts;
     const { headers, interceptors } = checkClientOptions(client);
     const isObserved = client.fetch !== undefined || interceptors.length > 0;
     const openShortcut = (url) => isObserved ? null : platform.openResultShortcut?.(url, headers) ?? null;
+    const process2 = platform.worker || "client";
+    const node = () => this;
+    const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), { ...runtime, node, logger });
     this.attached = new AttachedMember({
       runtime,
       logger,
       work,
-      handlers: handlersWithNode(handlers, this, this.parts),
-      process: platform.worker || "client",
+      handlers: handlersWithNode(handlers, this, this.parts, steps),
+      activities: clientActivityWorker(this.parts, { activities: steps.offeredActivities(), graceMs: activityGraceMs, process: process2, node }),
+      process: process2,
       calls: attachmentCallsOf(calls, openShortcut),
       addresses: calls.addresses
     });
@@ -15543,13 +16316,8 @@ class AttachedCluster extends RemoteCluster {
     })
   };
 }
-function handlersWithNode(handlers, node, { runtime: { clock }, logger, transfers }) {
+function handlersWithNode(handlers, node, { transfers }, steps) {
   const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, onGap } = handlers;
-  const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
-    node: () => node,
-    clock,
-    logger
-  });
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
@@ -15563,7 +16331,7 @@ function handlersWithNode(handlers, node, { runtime: { clock }, logger, transfer
 
 // src/client/attach/result-shortcut.ts
 import { connect } from "node:net";
-import { create as create16, toBinary as toBinary2 } from "@bufbuild/protobuf";
+import { create as create19, toBinary as toBinary2 } from "@bufbuild/protobuf";
 var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
 var SUCCESS = [
   `\r
@@ -15587,7 +16355,7 @@ content-type: application/proto\r
 `;
   const idle = [];
   return async (given, { timeoutMs, signal }) => {
-    const request = create16(FinishDeliveriesRequestSchema, given);
+    const request = create19(FinishDeliveriesRequestSchema, given);
     const body = toBinary2(FinishDeliveriesRequestSchema, request);
     let head = `${start}hedgerow-attachment: ${request.attachment}\r
 `;
@@ -15659,7 +16427,7 @@ import {
 } from "node:http2";
 var MAX_CALLS = 100;
 var QUIET_MS = 5000;
-var RESPONSE_MS2 = 5000;
+var RESPONSE_MS3 = 5000;
 var IDLE_MS = 15 * 60000;
 var MAX_SESSION_MEMORY = 1000;
 var WINDOW_BYTES = { stream: 256 * 1024, connection: 1024 * 1024 };
@@ -15800,10 +16568,10 @@ class NodeHttp2Connection {
     const fail = () => {
       if (!this.#isChecking)
         return;
-      const silence = `no response to a ping within ${RESPONSE_MS2 / 1000} s`;
+      const silence = `no response to a ping within ${RESPONSE_MS3 / 1000} s`;
       this.destroy(this.#hasConnected ? new Error(silence) : silentServerError(this.origin));
     };
-    this.#setTimer(RESPONSE_MS2, () => afterTick(fail));
+    this.#setTimer(RESPONSE_MS3, () => afterTick(fail));
   }
   #setTimer(ms, run) {
     this.#timer?.cancel();

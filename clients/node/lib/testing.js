@@ -193,6 +193,10 @@ function checkBytes(what, bytes, maxBytes) {
   if (bytes.length > maxBytes)
     throw tooLargeError(what, bytes.length, maxBytes);
 }
+function checkBytesOfText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, Buffer.byteLength(text), maxBytes);
+}
 function checkFilled(what, text, maxBytes) {
   checkText(what, text, maxBytes);
   if (text === "")
@@ -863,6 +867,10 @@ function checkTypes(what, parameters, result) {
   if (result !== undefined && !isType(result))
     throw usageError(`${what}: the result has no type: give ${TYPES}`);
 }
+function checkType(what, type) {
+  if (!isType(type))
+    throw usageError(`${what} is no type: give ${TYPES}`);
+}
 function isType(given) {
   const schema = given;
   return BUILT_IN.has(given) || typeof schema?.["~standard"]?.validate === "function";
@@ -935,11 +943,18 @@ class ArgumentChecker {
 }
 
 class ResultChecker {
-  method;
+  what;
   #type;
-  constructor(method, type) {
-    this.method = method;
+  constructor(what, type) {
+    this.what = what;
     this.#type = declaredType(type);
+  }
+  findProblem(given) {
+    const result = this.#type.validate(given);
+    if (!("then" in result))
+      return result.issues ? describeMisfit(result.issues[0], given) : null;
+    result.then(undefined, () => {});
+    return null;
   }
   async check(given, fail, site) {
     return await this.#valueOf(given, await this.#type.validate(given), fail, site);
@@ -951,14 +966,14 @@ class ResultChecker {
     if (first === undefined)
       return await this.#valueOf(given, result, fail, site);
     const value = await this.check(root[0], fail, site);
-    site.warnings.warnOfNull(site.key, `the result of ${this.method}`, first);
+    site.warnings.warnOfNull(site.key, this.what, first);
     return value;
   }
   async #valueOf(given, result, fail, site) {
     if (result.issues)
-      throw fail(`does not fit its type${describeIssue(result.issues[0], given)}`);
+      throw fail(describeMisfit(result.issues[0], given));
     for (const { path } of await this.#type.dropped.find(given, result.value) ?? [])
-      site.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+      site.warnings.warnOfDroppedField(site.key, this.what, path);
     return result.value;
   }
 }
@@ -983,6 +998,9 @@ function fillNull(root, issue) {
 }
 function pathOfIssue(issue) {
   return issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
+}
+function describeMisfit(issue, given) {
+  return `does not fit its type${describeIssue(issue, given)}`;
 }
 function describeIssue(issue, given) {
   const path = pathOfIssue(issue);
@@ -1027,6 +1045,9 @@ var LENIENT = new TextDecoder;
 var LENIENT_WITH_BOM = new TextDecoder("utf-8", { ignoreBOM: true });
 var STRICT = new TextDecoder("utf-8", { fatal: true });
 var STRICT_WITH_BOM = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+function decodeUtf8(bytes) {
+  return LENIENT.decode(bytes);
+}
 function decodeUtf8WithBom(bytes) {
   return LENIENT_WITH_BOM.decode(bytes);
 }
@@ -1039,78 +1060,47 @@ function decodeStrictUtf8WithBom(bytes) {
 
 // src/runtime/runtime.ts
 var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
+var TIME_END = 10;
+var SEQUENCE_END = 14;
 var characters = new Uint8Array(26);
+var lastWallMs = -1;
+function ulid(wallMs, sequence, random5Bits) {
+  if (wallMs !== lastWallMs) {
+    lastWallMs = wallMs;
+    encodeNumber(wallMs, 0, TIME_END);
+  }
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END;i < characters.length; i++) {
+    characters[i] = CROCKFORD[random5Bits() & 31];
+  }
+  return decodeUtf8(characters);
+}
+function uuidOf(id) {
+  let bits = 0n;
+  for (const character of id)
+    bits = bits << 5n | BigInt(CROCKFORD.indexOf(character.charCodeAt(0)));
+  const hex = (value, digits) => BigInt.asUintN(4 * digits, value).toString(16).padStart(digits, "0");
+  const time = hex(bits >> 80n, 12);
+  const rest = hex(2n << 62n | BigInt.asUintN(62, bits >> 6n), 16);
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(bits >> 68n, 3)}-${rest.slice(0, 4)}-${rest.slice(4)}`;
+}
+function encodeNumber(value, start, end) {
+  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32];
+  }
+}
 
-// src/portable/actors/actor-dispatch.ts
-var NO_ARGUMENTS = [];
-function dispatcherOf(methods) {
-  const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
-  return (state, data, step, warnings) => {
-    const { method, args } = decodeCall(data);
-    const run = byName.get(method);
-    if (run !== undefined)
-      return run(state, step, args, warnings);
-    const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
-    throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
-  };
-}
-function findOmitted(methods, call, loss) {
-  const { method, args } = decodeCall(call);
-  return new ArgumentChecker(method, methods[method]?.parameters ?? []).findOmitted(args, loss);
-}
-function runnerOf(name, method) {
-  const checker = new ArgumentChecker(name, method.parameters);
-  const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
-  const resultChecker = method.result && new ResultChecker(name, method.result);
-  const encode = (result, site) => {
-    const json = faithfulJson(result ?? null, fail);
-    return resultChecker?.check(JSON.parse(json), fail, site).then(() => json) ?? json;
-  };
-  const run = (state, step, args, site) => {
-    const result = method(state, step, ...args);
-    return isThenable(result) ? Promise.resolve(result).then((settled) => encode(settled, site)) : encode(result, site);
-  };
-  return (state, step, given, warnings) => {
-    const site = { key: step.key, warnings };
-    const args = checker.check(given, site);
-    return Array.isArray(args) ? run(state, step, args, site) : args.then((all) => run(state, step, all, site));
-  };
-}
-function isThenable(value) {
-  return typeof value?.then === "function";
-}
-function decodeCall(data) {
-  const text = textOrNull(data);
-  if (text !== null && isTooDeep(text, CALL_LEVELS))
-    throw new Rejected(INVALID_CALL, `an argument ${TOO_DEEP}`);
-  const call = text === null ? null : parseJsonObject(text);
-  const method = call?.method;
-  const args = call === null ? null : argumentsOf(call);
-  if (text === null || typeof method !== "string" || !Array.isArray(args)) {
-    const fix = 'send JSON such as {"method":"add","args":[1]}';
-    throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
-  }
-  if (args.some(mayBeRounded))
-    checkIntegers(text, call, invalidCallError, "args");
-  return { method, args };
-}
-function argumentsOf(call) {
-  if (call.args !== undefined)
-    return call.args;
-  return Object.keys(call).some((name) => name.toLowerCase() === "args") ? null : NO_ARGUMENTS;
-}
-function mayBeRounded(value) {
-  return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";
-}
-function invalidCallError(problem) {
-  return new Rejected(INVALID_CALL, `the call ${problem}`);
-}
-function textOrNull(data) {
-  try {
-    return decodeStrictUtf8(data);
-  } catch {
-    return null;
-  }
+// src/portable/actors/activity-limits.ts
+var MAX_ACTIVITY_BYTES = 64 * 1024;
+var MAX_ACTOR_ACTIVITIES = 1000;
+var MAX_STEP_INPUT_BYTES = 2 * 1024 * 1024;
+var MAX_ACTIVITY_NAMES = 64;
+var DEFAULT_ACTIVITY_TIMEOUT_MS = 600000;
+var MAX_ACTIVITY_TIMEOUT_MS = 86400000;
+var DEFAULT_MAX_CONCURRENT_ACTIVITIES = 100;
+var MAX_CONCURRENT_ACTIVITIES = 1e5;
+function isActivityId(id) {
+  return /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
 }
 
 // src/api/step-runner.ts
@@ -1160,6 +1150,186 @@ function policyOf(what, alarm) {
   if (firstPauseMs > longestPauseMs)
     throw usageError(`${what}: the first pause exceeds the longest: correct one of them`);
   return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
+}
+
+// src/portable/actors/option-names.ts
+function checkOptionNames(what, given, names) {
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown === undefined)
+    return;
+  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
+}
+
+// src/portable/activities/checked-activities.ts
+var OPTIONS = ["input", "result", "run", "done", "failed", ...POLICY_OPTIONS, "maxConcurrent"];
+
+class CheckedActivity {
+  name;
+  hasDone;
+  hasFailed;
+  policy;
+  maxConcurrent;
+  #declared;
+  #types;
+  constructor(what, name, given) {
+    this.name = name;
+    if (!isObject(given) || typeof Reflect.get(given, "run") !== "function")
+      throw usageError(`${what} has no handler: give { run }`);
+    checkOptionNames(what, given, OPTIONS);
+    const declared = given;
+    const {
+      timeoutMs = DEFAULT_ACTIVITY_TIMEOUT_MS,
+      maxConcurrent = DEFAULT_MAX_CONCURRENT_ACTIVITIES
+    } = declared;
+    for (const step of ["done", "failed"])
+      if (declared[step] !== undefined && typeof declared[step] !== "function")
+        throw usageError(`${what}.${step} is ${kindOf(declared[step])}: give a function`);
+    checkCount(`${what}.timeoutMs`, timeoutMs, MAX_ACTIVITY_TIMEOUT_MS);
+    checkCount(`${what}.maxConcurrent`, maxConcurrent, MAX_CONCURRENT_ACTIVITIES);
+    const checkerOf = (part) => {
+      const type = declared[part];
+      if (type === undefined)
+        return;
+      checkType(`${what}.${part}`, type);
+      return new ResultChecker(this.#nameOf(part), type);
+    };
+    this.hasDone = declared.done !== undefined;
+    this.hasFailed = declared.failed !== undefined;
+    this.policy = policyOf(what, { ...declared, name, timeoutMs });
+    this.maxConcurrent = maxConcurrent;
+    this.#declared = declared;
+    this.#types = { input: checkerOf("input"), result: checkerOf("result") };
+  }
+  encodeInput(input) {
+    const what = `start: ${this.#nameOf("input")}`;
+    const fail = (problem) => usageError(`${what} ${problem}`);
+    const json = faithfulJson(input ?? null, fail);
+    checkBytesOfText(what, json, MAX_ACTIVITY_BYTES);
+    const problem = this.#types.input?.findProblem(JSON.parse(json)) ?? null;
+    if (problem !== null)
+      throw fail(problem);
+    return json;
+  }
+  async encodeResult(result, site) {
+    const fail = this.#failOf("result");
+    const json = faithfulJson(result ?? null, fail);
+    checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    await this.#types.result?.check(JSON.parse(json), fail, site);
+    return json;
+  }
+  async decode(part, json, site) {
+    const fail = this.#failOf(part);
+    const parsed = JSON.parse(json);
+    checkIntegers(json, parsed, fail);
+    const type = this.#types[part];
+    return type === undefined ? parsed : await type.check(parsed, fail, site);
+  }
+  run(activity, input) {
+    return this.#declared.run(activity, input);
+  }
+  async end(state, step, ended, site) {
+    const { id, name, result, failure } = ended;
+    const activity = { id, name, input: await this.decode("input", ended.input, site) };
+    if (failure !== undefined)
+      await this.#declared.failed?.(state, step, { ...failure }, activity);
+    else
+      await this.#declared.done?.(state, step, await this.decode("result", result, site), activity);
+  }
+  #nameOf(part) {
+    return `the ${part} of the activity ${this.name}`;
+  }
+  #failOf(part) {
+    return (problem) => new HedgerowError("handler_failed", `${this.#nameOf(part)} ${problem}`);
+  }
+}
+function checkedActivities(what, given = {}) {
+  if (!isObject(given))
+    throw usageError(`${what} is ${kindOf(given)}: give an object with { run } for each name`);
+  const entries = Object.entries(given);
+  if (entries.length > MAX_ACTIVITY_NAMES)
+    throw usageError(`${what} has ${entries.length} names: give at most ${MAX_ACTIVITY_NAMES}`);
+  const checked = new Map;
+  for (const [name, declared] of entries) {
+    checkAlarmName(what, name);
+    checked.set(name, new CheckedActivity(`${what}.${name}`, name, declared));
+  }
+  return checked.size === 0 ? undefined : checked;
+}
+function checkCount(what, value, max) {
+  if (!Number.isInteger(value) || value < 1 || value > max)
+    throw usageError(`${what} is invalid: give a whole number from 1 to ${max}`);
+}
+
+// src/portable/actors/actor-dispatch.ts
+var NO_ARGUMENTS = [];
+function dispatcherOf(methods) {
+  const byName = new Map(Object.entries(methods).map(([name, method]) => [name, runnerOf(name, method)]));
+  return (state, data, step, warnings) => {
+    const { method, args } = decodeCall(data);
+    const run = byName.get(method);
+    if (run !== undefined)
+      return run(state, step, args, warnings);
+    const problem = `no method ${JSON.stringify(method.slice(0, 100))}`;
+    throw new Rejected(UNKNOWN_METHOD, `${problem}: there are ${[...byName.keys()].join(", ")}`);
+  };
+}
+function findOmitted(methods, call, loss) {
+  const { method, args } = decodeCall(call);
+  return new ArgumentChecker(method, methods[method]?.parameters ?? []).findOmitted(args, loss);
+}
+function runnerOf(name, method) {
+  const checker = new ArgumentChecker(name, method.parameters);
+  const fail = (problem) => new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
+  const resultChecker = method.result && new ResultChecker(`the result of ${name}`, method.result);
+  const encode = (result, site) => {
+    const json = faithfulJson(result ?? null, fail);
+    return resultChecker?.check(JSON.parse(json), fail, site).then(() => json) ?? json;
+  };
+  const run = (state, step, args, site) => {
+    const result = method(state, step, ...args);
+    return isThenable(result) ? Promise.resolve(result).then((settled) => encode(settled, site)) : encode(result, site);
+  };
+  return (state, step, given, warnings) => {
+    const site = { key: step.key, warnings };
+    const args = checker.check(given, site);
+    return Array.isArray(args) ? run(state, step, args, site) : args.then((all) => run(state, step, all, site));
+  };
+}
+function isThenable(value) {
+  return typeof value?.then === "function";
+}
+function decodeCall(data) {
+  const text = textOrNull(data);
+  if (text !== null && isTooDeep(text, CALL_LEVELS))
+    throw new Rejected(INVALID_CALL, `an argument ${TOO_DEEP}`);
+  const call = text === null ? null : parseJsonObject(text);
+  const method = call?.method;
+  const args = call === null ? null : argumentsOf(call);
+  if (text === null || typeof method !== "string" || !Array.isArray(args)) {
+    const fix = 'send JSON such as {"method":"add","args":[1]}';
+    throw new Rejected(INVALID_CALL, `the message is no call: ${fix}`);
+  }
+  if (args.some(mayBeRounded))
+    checkIntegers(text, call, invalidCallError, "args");
+  return { method, args };
+}
+function argumentsOf(call) {
+  if (call.args !== undefined)
+    return call.args;
+  return Object.keys(call).some((name) => name.toLowerCase() === "args") ? null : NO_ARGUMENTS;
+}
+function mayBeRounded(value) {
+  return typeof value === "number" ? !Number.isSafeInteger(value) : typeof value === "object";
+}
+function invalidCallError(problem) {
+  return new Rejected(INVALID_CALL, `the call ${problem}`);
+}
+function textOrNull(data) {
+  try {
+    return decodeStrictUtf8(data);
+  } catch {
+    return null;
+  }
 }
 
 // src/portable/values/nested-kinds.ts
@@ -1799,12 +1969,6 @@ function checkVersion(what, { version = 1, migrate }) {
     throw usageError(`${what}.migrate is ${kindOf(migrate)}: ${fix}`);
   }
 }
-function checkOptionNames(what, given, names) {
-  const unknown = Object.keys(given).find((name) => !names.includes(name));
-  if (unknown === undefined)
-    return;
-  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
-}
 
 // src/portable/actors/checked-actor.ts
 var RESERVED_NAMES = [
@@ -1827,8 +1991,8 @@ function checkedActor(what, given) {
   const known = checkedActors.get(given);
   if (known !== undefined)
     return known;
-  checkOptionNames(what, given, ["prefix", "initial", "methods", ...STATE_OPTIONS]);
-  const { prefix, methods, ...options } = given;
+  checkOptionNames(what, given, ["prefix", "initial", "methods", "activities", ...STATE_OPTIONS]);
+  const { prefix, methods, activities, ...options } = given;
   if (typeof prefix !== "string")
     throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
   checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
@@ -1837,13 +2001,14 @@ function checkedActor(what, given) {
   const keyState = checkedKeyState(what, { ...options, onMessage: handleMessage }, "all");
   const results = new Map(Object.entries(methods).map(([name, { result }]) => [
     name,
-    result && new ResultChecker(name, result)
+    result && new ResultChecker(`the result of ${name}`, result)
   ]));
   const checked = {
     ...keyState,
     handleMessage,
     prefix,
     results,
+    activities: checkedActivities(`${what}.activities`, activities),
     methodNames: [...results.keys()],
     findOmitted: (call, loss) => findOmitted(methods, call, loss)
   };
@@ -1970,30 +2135,85 @@ function replyBytesOf(reply) {
   throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
 }
 
+// src/portable/activities/step-activities.ts
+var UTF8 = new TextEncoder;
+
+class StepActivities {
+  declared;
+  random;
+  #started = [];
+  #canceled = new Set;
+  #inputBytes = 0;
+  constructor(declared, random) {
+    this.declared = declared;
+    this.random = random;
+  }
+  get hasStarted() {
+    return this.#started.length > 0;
+  }
+  get change() {
+    return {
+      ...this.hasStarted && { startedActivities: this.#started },
+      ...this.#canceled.size > 0 && { canceledActivities: [...this.#canceled] }
+    };
+  }
+  start(name, given) {
+    const activity = this.declared?.get(name);
+    if (activity === undefined) {
+      const shown = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : kindOf(name);
+      const fix = "correct it, or add it to the activities of an actor";
+      throw usageError(`start: no activity has the name ${shown}: ${fix}`);
+    }
+    if (this.#started.length === MAX_ACTOR_ACTIVITIES)
+      throw tooLargeError2(`an actor has at most ${MAX_ACTOR_ACTIVITIES} unfinished activities`);
+    const input = activity.encodeInput(given);
+    const bytes = this.#inputBytes + UTF8.encode(input).length;
+    if (bytes > MAX_STEP_INPUT_BYTES)
+      throw tooLargeError2(`the inputs of one step have at most ${MAX_STEP_INPUT_BYTES} bytes`);
+    const id = uuidOf(this.random.id());
+    this.#inputBytes = bytes;
+    this.#started.push({ id, name, input });
+    return id;
+  }
+  cancel(id) {
+    if (typeof id !== "string")
+      throw usageError(`cancel: the id is ${kindOf(id)}: give the result of step.start`);
+    if (isActivityId(id))
+      this.#canceled.add(id);
+  }
+}
+function tooLargeError2(limit) {
+  return new HedgerowError("too_large", `start: ${limit}: start the others in later steps`);
+}
+
 // src/portable/actors/step-calls.ts
 var MAX_ALARM_DELAY_MS = 50 * 365 * 86400000;
 
 class StepCalls {
-  handlesAlarm;
   declared;
+  random;
   timeMs;
   #plain = {};
   #named = null;
+  #activities = null;
   #deletes = false;
   #phase = "running";
-  constructor(handlesAlarm, declared, timeMs) {
-    this.handlesAlarm = handlesAlarm;
+  constructor(declared, random, timeMs) {
     this.declared = declared;
+    this.random = random;
     this.timeMs = timeMs;
   }
   get change() {
     if (this.#deletes)
       return { delete: true };
-    if (this.#named === null)
+    if (this.#named === null && this.#activities === null)
       return this.#plain;
-    return { ...this.#plain, namedAlarms: [...this.#named.values()] };
+    const named = this.#named && { namedAlarms: [...this.#named.values()] };
+    return { ...this.#plain, ...named, ...this.#activities?.change };
   }
-  get setsAlarm() {
+  get needsState() {
+    if (this.#activities?.hasStarted)
+      return true;
     const sets = ({ alarmInMs }) => alarmInMs !== undefined;
     return sets(this.#plain) || this.#named !== null && [...this.#named.values()].some(sets);
   }
@@ -2019,16 +2239,27 @@ class StepCalls {
       this.checkName("cancelAlarm", name);
     this.#record(name, { cancelAlarm: true });
   }
+  start(name, input) {
+    return this.#activitiesFor("start").start(name, input);
+  }
+  cancel(id) {
+    this.#activitiesFor("cancel").cancel(id);
+  }
   delete() {
     this.#checkRunning("delete");
     this.#deletes = true;
   }
   checkName(method, name) {
-    if (this.declared === undefined || !isAlarmName(name))
+    if (this.declared.namedAlarms === undefined || !isAlarmName(name))
       throw unknownNameError(method, name);
   }
   end() {
     this.#phase = "ended";
+  }
+  #activitiesFor(method) {
+    this.#checkRunning(method);
+    this.#activities ??= new StepActivities(this.declared.activities, this.random);
+    return this.#activities;
   }
   #record(name, change) {
     if (name === undefined)
@@ -2038,10 +2269,10 @@ class StepCalls {
   }
   #checkMaySetAlarm(method, name) {
     this.#checkRunning(method);
-    if (name !== undefined && this.declared?.has(name) !== true)
+    if (name !== undefined && this.declared.namedAlarms?.has(name) !== true)
       throw unknownNameError(method, name);
-    if (name === undefined && !this.handlesAlarm) {
-      const fix = this.declared === undefined ? "add one" : "add one, or give an alarm's name";
+    if (name === undefined && this.declared.alarmTimeoutMs === null) {
+      const fix = this.declared.namedAlarms === undefined ? "add one" : "add one, or give an alarm's name";
       throw usageError(`${method}: the state has no onAlarm: ${fix}`);
     }
     if (this.#deletes)
@@ -2085,6 +2316,12 @@ class KeyStateRunner {
   namedAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.namedAlarms;
   }
+  activities(prefix) {
+    return this.#byPrefix.get(prefix)?.activities;
+  }
+  offeredActivities() {
+    return [...this.#byPrefix].flatMap(([prefix, { activities, warnings }]) => Array.from(activities?.values() ?? [], (declared) => ({ prefix, declared, warnings })));
+  }
   methodsOf(prefix) {
     return this.#byPrefix.get(prefix)?.methodNames;
   }
@@ -2092,7 +2329,7 @@ class KeyStateRunner {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
   async run(request, context) {
-    const { prefix, data, alarmName, state: stored } = request;
+    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
     const keyState = this.#byPrefix.get(prefix);
     if (keyState === undefined)
       throw noStepHandlerError(prefix, "handlers");
@@ -2101,16 +2338,20 @@ class KeyStateRunner {
       throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
     if (data === null && named === undefined && keyState.alarmTimeoutMs === null)
       throw noStepHandlerError(prefix, "onAlarm");
+    const activity = ended && activityFor(prefix, keyState, ended);
     const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, keyState.namedAlarms, timeMs);
+    const calls = new StepCalls(keyState, this.options.random, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node());
+    const isMessage = data !== null && ended === undefined;
     let returned;
     try {
-      if (named !== undefined)
+      if (ended !== undefined)
+        await activity?.end(state, step, ended, { key: context.key, warnings });
+      else if (named !== undefined)
         await named(state, step);
       else if (data === null)
         await handlers.onAlarm?.(state, step);
@@ -2118,11 +2359,11 @@ class KeyStateRunner {
         returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
       const rejection = rejectionIn(cause);
-      if (request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
+      if (isMessage && request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
         const fields = { key: context.key, code: rejection.code, text: rejection.text };
         this.options.logger.warn("a queued call was rejected, and its sender does not learn of it", fields);
       }
-      if (data !== null || rejection === null)
+      if (isMessage || rejection === null)
         throw rejection ?? cause;
       throw new HedgerowError("handler_failed", rejection.message, { cause });
     } finally {
@@ -2135,10 +2376,10 @@ class KeyStateRunner {
     let changed = json.encodeChanged(context.key, state, stored, before, warnings);
     if (changed !== undefined) {
       const losses = objects === null ? [] : json.findLosses(objects);
-      const findOmitted = data === null ? undefined : keyState.findOmitted;
+      const findOmitted = isMessage ? keyState.findOmitted : undefined;
       if (losses.length > 0)
         await json.checkLosses(context.key, losses, (loss) => findOmitted?.(data, loss));
-    } else if (stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before))
+    } else if (stored === null ? calls.needsState : json.mayDecodeDifferently(context.key, stored, before))
       changed = json.encodeChanged(context.key, state, stored, null, warnings);
     return { reply, ...change, ...changed !== undefined && { state: changed } };
   }
@@ -2146,6 +2387,13 @@ class KeyStateRunner {
 function noStepHandlerError(prefix, missing) {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
   return new HedgerowError("no_handler", `${problem}: correct its actors or keyStates`);
+}
+function activityFor(prefix, { activities }, { name, failure }) {
+  const activity = activities?.get(name);
+  if (activity !== undefined && (failure === undefined || activity.hasFailed))
+    return activity;
+  const step = failure === undefined ? "done" : "failed";
+  throw noStepHandlerError(prefix, `${step} of the activity ${JSON.stringify(name)}`);
 }
 function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
   return {
@@ -2166,8 +2414,125 @@ function stepOf({ data, alarmName, alarmAt, namedAlarmTimes }, context, calls) {
     setAlarm: (delayMs, name) => calls.setAlarm(delayMs, name),
     setAlarmAt: (time, name) => calls.setAlarmAt(time, name),
     cancelAlarm: (name) => calls.cancelAlarm(name),
+    start: (name, input) => calls.start(name, input),
+    cancel: (id) => calls.cancel(id),
     delete: () => calls.delete()
   };
+}
+
+// src/runtime/real-time.ts
+var MAX_DATE_SHIFT_MS = 500;
+var IS_BUN = "Bun" in globalThis;
+var timersModule = builtinModule("node:timers") ?? globalThis;
+var stopwatch = (IS_BUN ? null : builtinModule("node:perf_hooks")?.performance) ?? performance;
+var readStopwatch = stopwatch.now.bind(stopwatch);
+var readDate = Date.now;
+var realTimers = null;
+var readFreshDate = null;
+function builtinModule(name) {
+  try {
+    return globalThis.process?.getBuiltinModule?.(name);
+  } catch {
+    return;
+  }
+}
+function isFake(timer) {
+  return timer !== undefined && (("clock" in timer) || timer.name.startsWith("bound "));
+}
+function timers() {
+  if (realTimers !== null)
+    return realTimers;
+  const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timersModule;
+  const current = { setTimeout, clearTimeout, setImmediate, clearImmediate };
+  if (!isFake(setTimeout) && !isFake(setImmediate))
+    realTimers = current;
+  return current;
+}
+timers();
+function hasFakeStopwatch() {
+  return IS_BUN && "clock" in globalThis.setTimeout;
+}
+function wallMs() {
+  if (readFreshDate !== null)
+    return readFreshDate();
+  const ms = readDate();
+  const shiftMs = Math.abs(ms - stopwatch.timeOrigin - readStopwatch());
+  if (shiftMs <= MAX_DATE_SHIFT_MS && !hasFakeStopwatch())
+    return ms;
+  readFreshDate = builtinModule("node:vm")?.runInNewContext("() => Date.now()") ?? readDate;
+  return readFreshDate();
+}
+function bunClock() {
+  let nowMs = 0;
+  let lastWallMs = null;
+  let lastAwakeMs = null;
+  return () => {
+    const wall = wallMs();
+    const awake = hasFakeStopwatch() ? null : readStopwatch();
+    if (awake !== null && lastAwakeMs !== null)
+      nowMs += awake - lastAwakeMs;
+    else
+      nowMs += Math.max(0, wall - (lastWallMs ?? wall));
+    lastWallMs = wall;
+    lastAwakeMs = awake;
+    return nowMs;
+  };
+}
+function afterAtomicWait(ms, run) {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  let isCanceled = false;
+  Promise.resolve(Atomics.waitAsync(cell, 0, 0, Math.max(1, ms)).value).then(() => {
+    if (!isCanceled)
+      run();
+  });
+  return () => {
+    isCanceled = true;
+    Atomics.notify(cell, 0);
+  };
+}
+var realTime = {
+  now: IS_BUN ? bunClock() : readStopwatch,
+  wallMs,
+  after(ms, run, kind) {
+    const { setTimeout, clearTimeout } = timers();
+    if (IS_BUN && "clock" in setTimeout)
+      return afterAtomicWait(ms, run);
+    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    if (kind === "background")
+      timer.unref?.();
+    return () => clearTimeout(timer);
+  },
+  afterIo: timersModule.setImmediate === undefined ? null : (run) => {
+    const { setImmediate, clearImmediate } = timers();
+    const immediate = setImmediate(run);
+    return () => clearImmediate(immediate);
+  }
+};
+
+// src/runtime/web.ts
+var afterTick = realTime.afterIo ?? ((run) => Promise.resolve().then(run));
+function webRandom() {
+  const pool = new Uint8Array(4096);
+  let used = pool.length;
+  const nextByte = () => {
+    if (used === pool.length) {
+      crypto.getRandomValues(pool);
+      used = 0;
+    }
+    return pool[used++];
+  };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    if (wallMs === lastWallMs)
+      sequence++;
+    else
+      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
 }
 
 // src/testing/attempt-budget.ts
@@ -2406,6 +2771,8 @@ class MemoryCalls {
 }
 
 // src/testing/memory-key.ts
+var RANDOM = webRandom();
+
 class MemoryKey {
   options;
   stored;
@@ -2422,6 +2789,7 @@ class MemoryKey {
     this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
       node: () => node,
       clock: { wallMicros: () => clock.nowMs() * 1000 },
+      random: RANDOM,
       logger: stderrLogger
     });
   }

@@ -1,14 +1,13 @@
 // The stored form of activities, and the changes that need no I/O.
 import type { FailedActivity } from "../../api/step-runner.ts";
 import { ACTIVITY_INPUT_ROWS, ACTIVITY_ROWS } from "../../keys/read/prefix-rules.ts";
-import { ACTIVITY_LOCKS } from "../../portable/actors/activity-limits.ts";
+import { ACTIVITY_LOCKS, isActivityId } from "../../portable/actors/activity-limits.ts";
 import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import type { RetryPolicy } from "../alarms/attempts/alarm-retries.ts";
 import { alarmOfFields, healthOf, retriedAlarm, type StoredAlarm } from "../alarms/stored-alarm.ts";
 
 /** Maximum characters of an input that is stored in the activity's own row. */
 export const MAX_INLINE_INPUT = 1_024;
-const ACTIVITY_ID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 const ID_LENGTH = 36;
 
 /** The attempt that holds the activity's lock. */
@@ -67,9 +66,7 @@ export interface ActivityName {
   readonly id: string;
 }
 
-export function isActivityId(id: string): boolean {
-  return ACTIVITY_ID.test(id);
-}
+export { isActivityId };
 
 export function activityRowOf({ key, id }: ActivityName): string {
   return `${ACTIVITY_ROWS}${key}#${id}`;

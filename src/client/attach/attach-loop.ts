@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { errorFields, HedgerowError } from "../../errors.ts";
 import type { AttachResponse, StateHandlersSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
+import { policyToWire } from "../../portable/actors/alarm-policies.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
@@ -186,11 +187,13 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
   const handlers = steps.prefixes.map((prefix) => {
     const version = steps.versionOf(prefix) ?? 1;
     const timeoutMs = steps.alarmTimeoutMs(prefix);
-    const named = Array.from(steps.namedAlarms(prefix) ?? [], ([name, { attempts, ...times }]) => ({
-      name,
-      ...(attempts !== Infinity && { attempts }),
-      ...times,
-    }));
+    const named = Array.from(steps.namedAlarms(prefix) ?? [], ([name, policy]) =>
+      policyToWire(name, policy),
+    );
+    const activities = Array.from(
+      steps.activities?.(prefix) ?? [],
+      ([name, { hasDone, hasFailed }]) => ({ name, hasDone, hasFailed }),
+    );
     const methods = steps.methodsOf?.(prefix);
     return {
       prefix,
@@ -199,6 +202,7 @@ function stateHandlersOf(steps: MemberSteps): MessageInitShape<typeof StateHandl
       version: version === 1 ? 0 : version, // 0 means 1
       maxConcurrentAlarms: steps.maxConcurrentAlarms(prefix) ?? 0,
       ...(named.length > 0 && { namedAlarms: { handlers: named } }),
+      ...(activities.length > 0 && { activities }),
       ...(methods && { methods: { names: [...methods] } }),
     };
   });

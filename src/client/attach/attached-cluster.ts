@@ -14,6 +14,7 @@ import type { RemoteParts } from "../cluster/remote-parts.ts";
 import type { Platform } from "../connect-options.ts";
 import { AttachedMember } from "./attached-member.ts";
 import { attachmentCallsOf } from "./attachment-calls.ts";
+import { clientActivityWorker } from "./client-activities.ts";
 import type { MemberHandlers } from "./delivery-runner.ts";
 import { serveStream } from "./serve-stream.ts";
 
@@ -40,7 +41,7 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
   }
 
   private constructor(
-    { client, handlers }: ReturnType<typeof attachOptionsOf>,
+    { client, handlers, activityGraceMs }: ReturnType<typeof attachOptionsOf>,
     platform: Platform,
   ) {
     super(client, platform);
@@ -49,12 +50,25 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
     const isObserved = client.fetch !== undefined || interceptors.length > 0; // these see each call
     const openShortcut = (url: string) =>
       isObserved ? null : (platform.openResultShortcut?.(url, headers) ?? null);
+    const process = platform.worker || "client";
+    const node = () => this;
+    const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
+      ...runtime,
+      node,
+      logger,
+    });
     this.attached = new AttachedMember({
       runtime,
       logger,
       work,
-      handlers: handlersWithNode(handlers, this, this.parts),
-      process: platform.worker || "client",
+      handlers: handlersWithNode(handlers, this, this.parts, steps),
+      activities: clientActivityWorker(this.parts, {
+        activities: steps.offeredActivities(),
+        graceMs: activityGraceMs,
+        process,
+        node,
+      }),
+      process,
       calls: attachmentCallsOf(calls, openShortcut),
       addresses: calls.addresses,
     });
@@ -144,14 +158,10 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
 function handlersWithNode(
   handlers: AttachHandlers,
   node: AttachedClient,
-  { runtime: { clock }, logger, transfers }: RemoteParts,
+  { transfers }: RemoteParts,
+  steps: KeyStateRunner,
 ): MemberHandlers {
   const { onSend, onBroadcast, onStream, onStreamBroadcast, onKey, onGap } = handlers;
-  const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
-    node: () => node,
-    clock,
-    logger,
-  });
   return {
     onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
     onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),

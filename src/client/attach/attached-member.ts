@@ -8,6 +8,7 @@ import { xxh64 } from "../../hashing/xxh64.ts";
 import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
+import type { ActivityWorker } from "../../portable/activities/activity-worker.ts";
 import { MemberObservers } from "../../portable/members/member-observers.ts";
 import { needsSidecarError, noFenceError } from "../../portable/actors/needs-sidecar.ts";
 import { OwnedObservers } from "../../portable/members/owned-observers.ts";
@@ -42,6 +43,8 @@ export interface AttachedMemberOptions {
   readonly handlers: MemberHandlers;
   /** Name of the process in the node's log and status. */
   readonly process: string;
+  /** Runs the attempts of activities; undefined if the process has none. */
+  readonly activities?: Pick<ActivityWorker, "start" | "close" | "maxCloseMs"> | undefined;
   /** Runs the handlers. Default: no handler awaits `close`. */
   readonly work?: ProgramWork;
   /** The addresses that `calls` use. Default: one, without connections. */
@@ -74,6 +77,7 @@ export class AttachedMember {
   #attachment: ClientAttachment | null = null;
   #members: readonly MemberInfo[] = [];
   #isInBackground = false;
+  #isCloseCalled = false;
   /** The roles that `#checkRole` has logged as missing. */
   readonly #loggedRoles = new Set<RoleName>();
   /** Failures of tasks since the newest attachment began. */
@@ -149,6 +153,11 @@ export class AttachedMember {
     return this.#deliveries.callers;
   }
 
+  /** Milliseconds that activities may add to `close`. */
+  get graceMs(): number {
+    return this.options.activities?.maxCloseMs ?? 0;
+  }
+
   get isReady(): boolean {
     return this.#readiness.isReady;
   }
@@ -214,12 +223,15 @@ export class AttachedMember {
 
   /** Gives up all grants, waits for handlers and tasks, and detaches. See "Detaching" in DESIGN.md. */
   async close(waits?: ProgramWaits): Promise<void> {
-    if (!this.#closing.signal.aborted) void this.#close(waits); // its listeners may call `close` again
+    if (!this.#isCloseCalled) void this.#close(waits); // its listeners may call `close` again
     if (this.#closed.signal.aborted) return;
     await new Promise<void>((resolve) => onAbort(this.#closed.signal, resolve));
   }
 
   async #close(waits: ProgramWaits | undefined): Promise<void> {
+    this.#isCloseCalled = true;
+    // The process still serves steps, since its activities may call actors.
+    if (this.options.activities !== undefined) await this.options.activities.close();
     const reason = new HedgerowError("stopped", "the client is closed");
     const { clock } = this.options.runtime;
     const attachment = this.#attachment;
@@ -276,6 +288,7 @@ export class AttachedMember {
         if (this.#loop.isProgramRunning) this.#notifyGap(); // it has run without a stream
         this.#readiness.onStreamOpened();
         this.#loop.onStreamOpened();
+        void this.#ready.promise.then(() => this.options.activities?.start());
       },
       onGap: () => this.#notifyGap(),
       onSuccess: (method) => {

@@ -4,11 +4,19 @@ import type { Handler } from "../../api/handlers.ts";
 import type { LeaderTerm } from "../../api/leader.ts";
 import type { MessageContext } from "../../api/messages.ts";
 import type { OwnedKey } from "../../api/owners.ts";
-import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
+import type {
+  EndedActivity,
+  FailedActivity,
+  StepOutcome,
+  StepRequest,
+  StepRunner,
+} from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
 import { messageOf, type Rejected, rejectionIn } from "../../errors.ts";
 import {
+  type ActivityEnd,
+  ActivityStartSchema,
   type Delivery,
   DeliveryKind,
   NamedAlarmChangesSchema,
@@ -38,7 +46,8 @@ export type MemberSteps = Pick<
   KeyStateRunner,
   "prefixes" | "versionOf" | "alarmTimeoutMs" | "namedAlarms" | "maxConcurrentAlarms" | "run"
 > &
-  Partial<Pick<KeyStateRunner, "methodsOf">>;
+  Partial<Pick<KeyStateRunner, "methodsOf">> &
+  Pick<StepRunner, "activities">;
 
 /** The handlers of `attach`, with contexts that lack `node`. */
 export interface MemberHandlers {
@@ -190,11 +199,11 @@ export class DeliveryRunner {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown)) return;
     const { kind, key, id, step, stream } = delivery;
     const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
-    const stepHandler = step && (step.isAlarm ? "onAlarm" : "onMessage");
     const fields = {
-      handler: stepHandler ?? names[kind],
+      handler: step === undefined ? names[kind] : stepHandlerOf(step),
       ...(key && { key }),
       ...(step?.alarmName && { alarm: step.alarmName }),
+      ...(step?.activityEnd && { activity: step.activityEnd.name }),
       id,
     };
     this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
@@ -208,6 +217,11 @@ export class DeliveryRunner {
       return null; // the node gives the sender its error
     }
   }
+}
+
+function stepHandlerOf({ isAlarm, activityEnd }: StepInput): string {
+  if (activityEnd !== undefined) return activityEnd.outcome.case === "result" ? "done" : "failed";
+  return isAlarm ? "onAlarm" : "onMessage";
 }
 
 /** Whether the step is that of an alarm or a queued call, which the node takes back at no cost if it is refused. */
@@ -224,7 +238,17 @@ function isWanted({ delivery: { kind, step, stream }, operation }: OpenDelivery)
 }
 
 function stepRequestOf(
-  { prefix, state, isAlarm, isQueued, alarmName, alarmTime, namedAlarms, timeMs }: StepInput,
+  {
+    prefix,
+    state,
+    isAlarm,
+    isQueued,
+    alarmName,
+    alarmTime,
+    namedAlarms,
+    timeMs,
+    activityEnd,
+  }: StepInput,
   data: Uint8Array,
 ): StepRequest {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
@@ -235,11 +259,19 @@ function stepRequestOf(
     state: state ?? null,
     data: isAlarm ? null : data,
     isQueued,
+    endedActivity: activityEnd && endedActivityOf(activityEnd),
     alarmName,
     alarmAt,
     namedAlarmTimes,
     timeMs,
   };
+}
+
+function endedActivityOf({ id, name, input, outcome }: ActivityEnd): EndedActivity {
+  if (outcome.case !== "failure") return { id, name, input, result: outcome.value ?? "null" };
+  const { reason, message, code, hasBegun, attempts } = outcome.value;
+  const failure = { reason: reason as FailedActivity["reason"], message, code, hasBegun, attempts };
+  return { id, name, input, failure };
 }
 
 /** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
@@ -263,9 +295,23 @@ function stepResult(
     cancelAlarm: each.cancelAlarm ?? false,
   }));
   const namedAlarms = changes && create(NamedAlarmChangesSchema, { changes });
-  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, delete: deletes };
-  const activities = { startedActivities: [], canceledActivities: [] };
-  return { ...replyResult(reply, maxReplyBytes), change: { ...change, ...activities } };
+  const startedActivities =
+    outcome.startedActivities?.map((each) => create(ActivityStartSchema, each)) ?? [];
+  const canceledActivities = [...(outcome.canceledActivities ?? [])];
+  const change = {
+    state,
+    alarmInMs,
+    alarmAtMs,
+    cancelAlarm,
+    namedAlarms,
+    startedActivities,
+    canceledActivities,
+    delete: deletes,
+  };
+  const result = replyResult(reply, maxReplyBytes);
+  // A node of 0.11.0 would store the state of `change` without its activities.
+  const hasActivities = startedActivities.length > 0 || canceledActivities.length > 0;
+  return hasActivities ? { ...result, changeWithActivities: change } : { ...result, change };
 }
 
 function replyResult(value: Uint8Array, maxBytes: number): HandlerResult {

@@ -18,6 +18,7 @@ export interface HandlerResult {
   readonly rejection?: Rejection;
   readonly wasInterrupted?: boolean;
   readonly change?: Omit<StepChange, "$typeName" | "$unknown">;
+  readonly changeWithActivities?: Omit<StepChange, "$typeName" | "$unknown">;
 }
 
 type NumberedResult = HandlerResult & Pick<DeliveryResult, "number">;
@@ -57,13 +58,16 @@ export class ResultSender {
 
   #takeBatch(): NumberedResult[] {
     let bytes = 0;
-    const end = this.#waiting.findIndex(({ result, rejection, change }, index) => {
-      if (result.case === "reply") bytes += result.value.length;
-      if (result.case === "failure") bytes += Buffer.byteLength(result.value);
-      if (rejection !== undefined) bytes += Buffer.byteLength(rejection.code + rejection.text);
-      if (change?.state !== undefined) bytes += Buffer.byteLength(change.state);
-      return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
-    });
+    const end = this.#waiting.findIndex(
+      ({ result, rejection, changeWithActivities, change = changeWithActivities }, index) => {
+        if (result.case === "reply") bytes += result.value.length;
+        if (result.case === "failure") bytes += Buffer.byteLength(result.value);
+        if (rejection !== undefined) bytes += Buffer.byteLength(rejection.code + rejection.text);
+        if (change?.state !== undefined) bytes += Buffer.byteLength(change.state);
+        for (const { input } of change?.startedActivities ?? []) bytes += Buffer.byteLength(input);
+        return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
+      },
+    );
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
   }
 
@@ -97,7 +101,7 @@ export class ResultSender {
 
 /** A request that a proxy refuses for its size would never succeed, and would delay all later results. */
 function withoutReply(refused: NumberedResult): NumberedResult {
-  const { number, result, change } = refused;
+  const { number, result, changeWithActivities, change = changeWithActivities } = refused;
   if (result.case !== "reply") return refused;
   const what = change === undefined ? "the reply" : "the step's result";
   const value = `${what} is too large for a proxy before the node: attach without the proxy`;

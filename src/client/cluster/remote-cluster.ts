@@ -65,8 +65,8 @@ export class RemoteCluster implements ConnectedClient {
     });
     const { runtime, timeoutMs, schedules } = this.parts;
     this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs });
-    if (closeOnSignal === true)
-      closeAtSignals({ close: this.close, graceMs: () => schedules.graceMs }, shutdown);
+    const graceMs = () => Math.max(schedules.graceMs, this.attached?.graceMs ?? 0);
+    if (closeOnSignal === true) closeAtSignals({ close: this.close, graceMs }, shutdown);
   }
 
   readonly put: Cluster["put"] = (key, value, options) =>

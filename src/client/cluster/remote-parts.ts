@@ -10,7 +10,7 @@ import { ProgramWork } from "../../portable/work/program-work.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
 import type { HedgerowClient } from "../api.ts";
-import { claimRenewals } from "../claims/claim-renewals.ts";
+import { type ClaimRenewal, claimRenewals } from "../claims/claim-renewals.ts";
 import { ClientClaims } from "../claims/client-claims.ts";
 import { clientOf } from "../client.ts";
 import {
@@ -20,6 +20,7 @@ import {
 } from "../client-options.ts";
 import { withCertificateCheck } from "../certificate-checks.ts";
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
+import type { SharedRenewals } from "../lease/claim-lease.ts";
 import { Renewer } from "../lease/renewer.ts";
 import { ClientSchedules } from "../schedules/client-schedules.ts";
 import { ClientSpills } from "../spill/client-spills.ts";
@@ -47,6 +48,8 @@ export interface AttachedPart {
   readonly attachmentId: string | null;
   /** The callers of a message that the running code sends. */
   readonly callers: string | undefined;
+  /** Milliseconds that activities may add to `close`. */
+  readonly graceMs: number;
   /** Called when the database has refused a fence. */
   invalidate(fence: { readonly name: string; readonly token: string }): void;
   countTaskFailure(kind: "lock"): void;
@@ -75,6 +78,11 @@ export interface RemoteParts {
   readonly http: OpenHttp | null;
   readonly calls: Calls;
   readonly client: HedgerowClient;
+  /** For renewals and releases. Its calls do not outlast their timeout. */
+  readonly holding: HedgerowClient;
+  readonly renewer: Renewer;
+  /** Undefined if each claim makes its own calls. */
+  readonly sharedRenewals: SharedRenewals<ClaimRenewal> | undefined;
   readonly waits: ProgramWaits;
   readonly work: ProgramWork;
   readonly keys: ClientKeys;
@@ -119,6 +127,7 @@ export function createRemoteParts(
   // Renewals and releases must not outlast their timeout.
   const holding = clientWith({ graceMs: 0 });
   const renewer = new Renewer(clock, random, addresses);
+  const sharedRenewals = checked.shareRequests ? claimRenewals(calls) : undefined;
 
   const { worker, processZone } = platform;
   const waits = new ProgramWaits(clock, shutdown, "the client is closed");
@@ -130,7 +139,7 @@ export function createRemoteParts(
     timeoutMs,
     holding,
     renewer,
-    sharedRenewals: checked.shareRequests ? claimRenewals(calls) : undefined,
+    sharedRenewals,
     trying: client,
     acquiring: clientWith({ retries: urls.length - 1 }),
     newOwner: () => `${worker.replace(/\s/g, "") || "client"}/${random.id()}`,
@@ -190,6 +199,9 @@ export function createRemoteParts(
     http,
     calls,
     client,
+    holding,
+    renewer,
+    sharedRenewals,
     waits,
     work,
     keys,

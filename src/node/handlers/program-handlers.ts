@@ -10,11 +10,12 @@ import { lockRowName } from "../../lease/row-name.ts";
 import { copiedReply } from "../../messaging/handler-runner.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import type { Logger } from "../../observe/logger.ts";
+import type { OfferedActivity } from "../../portable/activities/running-attempt.ts";
 import { checkedPrefixes } from "../../portable/actors/checked-prefixes.ts";
 import { addNode } from "../../portable/messages/handler-node.ts";
 import { ProgramWork } from "../../portable/work/program-work.ts";
 import { KeyStateRunner } from "../../portable/actors/run-step.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
 import { noStateHandlerError } from "../../owners/step-errors.ts";
 import type { NodeConfig } from "../config.ts";
 import type { Core } from "../core.ts";
@@ -36,6 +37,7 @@ interface StartedNode {
  */
 export class ProgramHandlers implements Disposable {
   readonly handlers: Required<Pick<NodeConfig, HandlerName | "stepRunner">>;
+  readonly activities: readonly OfferedActivity[];
   readonly work = new ProgramWork();
   #started: StartedNode | null = null;
   readonly #startEnded = Promise.withResolvers<void>();
@@ -43,13 +45,17 @@ export class ProgramHandlers implements Disposable {
 
   constructor(
     options: Pick<HedgerowOptions, HandlerName | "keyStates" | "actors">,
-    clock: Clock,
+    { clock, random }: Runtime,
     logger: Logger,
   ) {
     const { onSend, onBroadcast, onKey, keyStates, actors } = options;
     const node = () => this.#requireStarted().node;
     const paced = new PacedHandlers(clock);
+    const runner =
+      (keyStates ?? actors) &&
+      new KeyStateRunner(checkedPrefixes("", options), { node, clock, random, logger });
     this.#paced = paced;
+    this.activities = runner?.offeredActivities() ?? [];
     this.handlers = {
       onSend:
         onSend &&
@@ -69,11 +75,7 @@ export class ProgramHandlers implements Disposable {
         this.#withNode<MessageContext & OwnedKey>((data, context) =>
           paced.runKey(context, () => onKey(data, context) as Reply),
         ),
-      stepRunner:
-        (keyStates ?? actors) &&
-        this.#stepRunnerOf(
-          new KeyStateRunner(checkedPrefixes("", options), { node, clock, logger }),
-        ),
+      stepRunner: runner && this.#stepRunnerOf(runner),
     };
   }
 
@@ -108,6 +110,7 @@ export class ProgramHandlers implements Disposable {
       versionOf: (prefix) => runner.versionOf(prefix),
       alarmTimeoutMs: (prefix) => runner.alarmTimeoutMs(prefix),
       namedAlarms: (prefix) => runner.namedAlarms(prefix),
+      activities: (prefix) => runner.activities(prefix),
       maxConcurrentAlarms: (prefix) => runner.maxConcurrentAlarms(prefix),
       run: async (request, context) => {
         if (this.#started === null) await this.#startEnded.promise;

@@ -1,5 +1,6 @@
 import * as z from "zod/mini";
 import type { Actors } from "../../api/actors.ts";
+import { MAX_ACTIVITY_GRACE_MS } from "../../portable/actors/activity-limits.ts";
 import type { KeyStates } from "../../api/key-states.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import { messageOf } from "../../errors.ts";
@@ -250,6 +251,7 @@ export const optionsSchema = z.strictObject({
   onKey: handler<"onKey">(),
   keyStates: z.optional(z.custom<KeyStates<HedgerowNode>>()), // see `statePrefixesOf` in check-options.ts
   actors: z.optional(z.custom<Actors>()),
+  activityGraceMs: z.optional(z.number().check(z.minimum(0), z.maximum(MAX_ACTIVITY_GRACE_MS))),
   onStream: handler<"onStream">(),
   onStreamBroadcast: handler<"onStreamBroadcast">(),
   onLeaderChange: handler<"onLeaderChange">(),

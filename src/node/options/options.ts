@@ -258,6 +258,11 @@ export interface HedgerowOptions {
   readonly keyStates?: KeyStates<HedgerowNode> | undefined;
   /** The actors that this node serves, each declared with `actor`. The rules of `keyStates` apply to their prefixes. */
   readonly actors?: Actors | undefined;
+  /**
+   * Milliseconds that `stop` gives running activities before it aborts their signals. An attempt that ends so does not count,
+   * and runs again elsewhere. Default 20,000, which fits the 30 s of Kubernetes.
+   */
+  readonly activityGraceMs?: number | undefined;
   /** Called once per change, also when the lease expires and when the node stops. */
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
   readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;

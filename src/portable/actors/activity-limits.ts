@@ -15,6 +15,7 @@ export const DEFAULT_MAX_CONCURRENT_ACTIVITIES = 100;
 export const MAX_CONCURRENT_ACTIVITIES = 100_000;
 /** Default of the time that a closing process gives its running attempts. Kubernetes kills a pod after 30 s. */
 export const DEFAULT_ACTIVITY_GRACE_MS = 20_000;
+export const MAX_ACTIVITY_GRACE_MS = 86_400_000;
 /** Maximum wait of `AcquireActivities`. */
 export const MAX_ACTIVITY_WAIT_MS = 5_000;
 /** Maximum attempts in a response of `AcquireActivities`, and in a request of `FinishActivities`. */
@@ -30,4 +31,8 @@ export const ACTIVITY_LOCKS = "hedgerow/activity/";
 /** Names an attempt in `AcquireActivitiesResponse.canceled`. */
 export function attemptNameOf(token: string, id: string): string {
   return `${token} ${id}`;
+}
+
+export function isActivityId(id: string): boolean {
+  return /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
 }

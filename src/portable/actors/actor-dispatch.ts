@@ -58,7 +58,7 @@ function runnerOf(name: string, method: ActorMethods<object>[string]): MethodRun
   const checker = new ArgumentChecker(name, method.parameters);
   const fail = (problem: string) =>
     new HedgerowError("handler_failed", `the result of ${name} ${problem}`);
-  const resultChecker = method.result && new ResultChecker(name, method.result);
+  const resultChecker = method.result && new ResultChecker(`the result of ${name}`, method.result);
   const encode = (result: unknown, site: CallSite) => {
     const json = faithfulJson(result ?? null, fail);
     return resultChecker?.check(JSON.parse(json), fail, site).then(() => json) ?? json;

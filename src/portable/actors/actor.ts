@@ -1,3 +1,4 @@
+import type { StartOf } from "../../api/activities.ts";
 import type { ReservedMethodName } from "../../api/actor-handles.ts";
 import type {
   ActorParameter,
@@ -7,7 +8,7 @@ import type {
 } from "../../api/actor-parameters.ts";
 import type { Actor, ActorMethod, ActorMethods, Reply } from "../../api/actors.ts";
 import type { ClusterMember } from "../../api/cluster-member.ts";
-import type { KeyStep } from "../../api/key-states.ts";
+import type { ActivityStart, KeyStep } from "../../api/key-states.ts";
 import type { PlainJson } from "../../api/plain-json.ts";
 import { usageError } from "../../errors.ts";
 import { kindOf } from "../../runtime/value-kinds.ts";
@@ -39,6 +40,17 @@ type JsonParameters<Parameters extends readonly unknown[]> =
     ? unknown
     : "a parameter's input is not JSON: use no Date, Map, Set, bigint, function or class";
 
+/** Infers the fields of each activity that need no context, such as `input`, before any handler is checked. */
+type DeclaredActivities<Declared> = {
+  readonly activities?:
+    | {
+        readonly [Name in keyof Declared]: {
+          readonly [Field in keyof Declared[Name]]: Declared[Name][Field];
+        };
+      }
+    | undefined;
+};
+
 /**
  * Declares a kind of actor, for the option `actors` and for `cluster.actor`. Throws `invalid_argument`.
  *
@@ -61,11 +73,18 @@ type JsonParameters<Parameters extends readonly unknown[]> =
  */
 export function actor<
   State extends object,
-  Methods extends ActorMethods<State, AlarmName> & WithoutReservedNames,
+  Methods extends ActorMethods<State, AlarmName, StartOf<ActivityName, Declared>> &
+    WithoutReservedNames,
   AlarmName extends string = string,
->(declaration: Actor<State, Methods, AlarmName> & JsonState<State>): Actor<State, Methods> {
+  ActivityName extends string = string,
+  Declared = unknown,
+>(
+  declaration: Actor<State, Methods, AlarmName, ActivityName, Declared> &
+    JsonState<State> &
+    DeclaredActivities<Declared>,
+): Actor<State, Methods> {
   checkedActor("actor", declaration);
-  return declaration as Actor<State, Methods>;
+  return declaration as unknown as Actor<State, Methods>;
 }
 
 /**
@@ -89,15 +108,16 @@ export function method<
   const Parameters extends readonly ActorParameter[],
   Result,
   AlarmName extends string = string,
+  Start extends ActivityStart = ActivityStart,
 >(
   parameters: Parameters & NoInfer<JsonParameters<Parameters>>,
   run: ((
     state: State,
-    step: KeyStep<ClusterMember, AlarmName>,
+    step: KeyStep<ClusterMember, AlarmName, Start>,
     ...args: MethodArguments<Parameters>
   ) => Result) &
     NoInfer<JsonResult<Result>>,
-): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName>;
+): ActorMethod<State, Parameters, Result, Reply<Awaited<Result>>, AlarmName, Start>;
 /**
  * Declares a method with the type of its result, as in `parameters`. The owner checks the result before the step is stored.
  * The caller checks it again, and warns once of each field that its schema drops. So declare the type if another program
@@ -111,12 +131,13 @@ export function method<
   const Parameters extends readonly ActorParameter[],
   Result extends ActorParameter,
   AlarmName extends string = string,
+  Start extends ActivityStart = ActivityStart,
 >(
   parameters: Parameters & NoInfer<JsonParameters<Parameters>>,
   result: Result & NoInfer<JsonResult<ValueOf<Result, "input">>>,
   run: (
     state: State,
-    step: KeyStep<ClusterMember, AlarmName>,
+    step: KeyStep<ClusterMember, AlarmName, Start>,
     ...args: MethodArguments<Parameters>
   ) => NoInfer<ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>>,
 ): ActorMethod<
@@ -124,7 +145,8 @@ export function method<
   Parameters,
   ValueOf<Result, "input"> | Promise<ValueOf<Result, "input">>,
   ValueOf<Result, "output">,
-  AlarmName
+  AlarmName,
+  Start
 >;
 /**
  * Declares a method without parameters.
@@ -132,10 +154,15 @@ export function method<
  * @example
  * const reset = method((counter: { count: number }) => void (counter.count = 0));
  */
-export function method<State, Result, AlarmName extends string = string>(
-  run: ((state: State, step: KeyStep<ClusterMember, AlarmName>) => Result) &
+export function method<
+  State,
+  Result,
+  AlarmName extends string = string,
+  Start extends ActivityStart = ActivityStart,
+>(
+  run: ((state: State, step: KeyStep<ClusterMember, AlarmName, Start>) => Result) &
     NoInfer<JsonResult<Result>>,
-): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName>;
+): ActorMethod<State, [], Result, Reply<Awaited<Result>>, AlarmName, Start>;
 export function method(...given: unknown[]): unknown {
   const run = given.pop();
   const [parameters, result] = given.length === 0 ? [[]] : given;

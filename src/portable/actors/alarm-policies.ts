@@ -46,7 +46,8 @@ export function alarmPoliciesOf(
   return policies.size === 0 ? undefined : policies;
 }
 
-function policyOf(what: string, alarm: DeclaredAlarm): AlarmPolicy {
+/** Throws `invalid_argument`. */
+export function policyOf(what: string, alarm: DeclaredAlarm): AlarmPolicy {
   for (const option of POLICY_OPTIONS) {
     const value = alarm[option];
     if (value === undefined || (option === "attempts" && value === Infinity)) continue;
@@ -62,4 +63,9 @@ function policyOf(what: string, alarm: DeclaredAlarm): AlarmPolicy {
   if (firstPauseMs > longestPauseMs)
     throw usageError(`${what}: the first pause exceeds the longest: correct one of them`);
   return { attempts, firstPauseMs, longestPauseMs, timeoutMs };
+}
+
+/** The fields of `NamedAlarmHandler`. */
+export function policyToWire(name: string, { attempts, ...times }: AlarmPolicy) {
+  return { name, ...(attempts !== Infinity && { attempts }), ...times };
 }

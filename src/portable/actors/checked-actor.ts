@@ -3,14 +3,11 @@ import type { Actor } from "../../api/actors.ts";
 import { usageError } from "../../errors.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../../limits.ts";
 import { isObject, kindOf } from "../../runtime/value-kinds.ts";
+import { checkedActivities } from "../activities/checked-activities.ts";
 import { checkTypes, ResultChecker } from "../values/actor-arguments.ts";
 import { dispatcherOf, findOmitted } from "./actor-dispatch.ts";
-import {
-  type CheckedKeyState,
-  checkedKeyState,
-  checkOptionNames,
-  STATE_OPTIONS,
-} from "./checked-key-state.ts";
+import { type CheckedKeyState, checkedKeyState, STATE_OPTIONS } from "./checked-key-state.ts";
+import { checkOptionNames } from "./option-names.ts";
 
 const RESERVED_NAMES: readonly string[] = [
   "key",
@@ -46,8 +43,8 @@ export function checkedActor(what: string, given: unknown): CheckedActor {
     );
   const known = checkedActors.get(given);
   if (known !== undefined) return known;
-  checkOptionNames(what, given, ["prefix", "initial", "methods", ...STATE_OPTIONS]);
-  const { prefix, methods, ...options } = given as Actor<object>;
+  checkOptionNames(what, given, ["prefix", "initial", "methods", "activities", ...STATE_OPTIONS]);
+  const { prefix, methods, activities, ...options } = given as Actor<object>;
   if (typeof prefix !== "string")
     throw usageError(`${what}.prefix is ${kindOf(prefix)}: give a string, such as "auctions/"`);
   checkFilled(`${what}.prefix`, prefix, MAX_KEY_BYTES);
@@ -57,7 +54,7 @@ export function checkedActor(what: string, given: unknown): CheckedActor {
   const results = new Map(
     Object.entries(methods).map(([name, { result }]) => [
       name,
-      result && new ResultChecker(name, result),
+      result && new ResultChecker(`the result of ${name}`, result),
     ]),
   );
   const checked: CheckedActor = {
@@ -65,6 +62,7 @@ export function checkedActor(what: string, given: unknown): CheckedActor {
     handleMessage,
     prefix,
     results,
+    activities: checkedActivities(`${what}.activities`, activities),
     methodNames: [...results.keys()],
     findOmitted: (call, loss) => findOmitted(methods, call, loss),
   };

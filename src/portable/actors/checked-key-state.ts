@@ -5,6 +5,8 @@ import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../../api/step-run
 import { usageError } from "../../errors.ts";
 import { isObject, kindOf } from "../../runtime/value-kinds.ts";
 import { alarmPoliciesOf, type DeclaredAlarm, POLICY_OPTIONS } from "./alarm-policies.ts";
+import { checkOptionNames } from "./option-names.ts";
+import type { CheckedActivities } from "../activities/checked-activities.ts";
 import type { FieldWarnings } from "../values/field-warnings.ts";
 import type { LostFields } from "../values/replaced-objects.ts";
 import { type InitialFields, StateJson } from "../values/state-json.ts";
@@ -45,6 +47,8 @@ export interface CheckedKeyState {
   readonly namedHandlers: ReadonlyMap<string, AlarmHandler<object>>;
   /** The names of an actor's methods; undefined for a plain handler of states. */
   readonly methodNames?: readonly string[];
+  /** An actor's activities; undefined if it has none. */
+  readonly activities?: CheckedActivities | undefined;
   /** For an actor: the names of the lost fields that this call's arguments could have had. */
   readonly findOmitted?: (call: Uint8Array, loss: LostFields) => Promise<string[]>;
 }
@@ -127,11 +131,4 @@ function checkVersion(what: string, { version = 1, migrate }: KeyState<object>):
     const fix = `give a function that turns an older state into one of version ${version}`;
     throw usageError(`${what}.migrate is ${kindOf(migrate)}: ${fix}`);
   }
-}
-
-/** Throws `invalid_argument` for an option without one of these names. */
-export function checkOptionNames(what: string, given: object, names: readonly string[]): void {
-  const unknown = Object.keys(given).find((name) => !names.includes(name));
-  if (unknown === undefined) return;
-  throw usageError(`${what}: no option ${JSON.stringify(unknown)}: there are ${names.join(", ")}`);
 }

@@ -1,9 +1,17 @@
 // Runs the program's handlers of states: in the library, in an attached process, and in `offlineKey`.
 import type { KeyStep } from "../../api/key-states.ts";
-import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import type {
+  AlarmPolicies,
+  EndedActivity,
+  StepOutcome,
+  StepRequest,
+  StepRunner,
+} from "../../api/step-runner.ts";
 import { HedgerowError, rejectionIn } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Clock, Random } from "../../runtime/runtime.ts";
+import type { CheckedActivities, CheckedActivity } from "../activities/checked-activities.ts";
+import type { OfferedActivity } from "../activities/running-attempt.ts";
 import type { CheckedKeyState } from "./checked-key-state.ts";
 import { FieldWarnings } from "../values/field-warnings.ts";
 import { addNode } from "../messages/handler-node.ts";
@@ -18,6 +26,8 @@ export interface KeyStateRunnerOptions {
   readonly node: () => unknown;
   /** For `step.time`, if the request has none. */
   readonly clock: Pick<Clock, "wallMicros">;
+  /** For the ids of activities. */
+  readonly random: Pick<Random, "id">;
   readonly logger: Logger;
 }
 
@@ -52,6 +62,17 @@ export class KeyStateRunner implements StepRunner {
     return this.#byPrefix.get(prefix)?.namedAlarms;
   }
 
+  activities(prefix: string): CheckedActivities | undefined {
+    return this.#byPrefix.get(prefix)?.activities;
+  }
+
+  /** The activities of all prefixes. */
+  offeredActivities(): OfferedActivity[] {
+    return [...this.#byPrefix].flatMap(([prefix, { activities, warnings }]) =>
+      Array.from(activities?.values() ?? [], (declared) => ({ prefix, declared, warnings })),
+    );
+  }
+
   /** The names of an actor's methods; undefined for a plain handler of states. */
   methodsOf(prefix: string): readonly string[] | undefined {
     return this.#byPrefix.get(prefix)?.methodNames;
@@ -66,7 +87,7 @@ export class KeyStateRunner implements StepRunner {
    * The caller limits the reply's size, and discards the outcome if the signal has aborted.
    */
   async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
-    const { prefix, data, alarmName, state: stored } = request;
+    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
     const keyState = this.#byPrefix.get(prefix);
     if (keyState === undefined) throw noStepHandlerError(prefix, "handlers");
     const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
@@ -74,30 +95,38 @@ export class KeyStateRunner implements StepRunner {
       throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
     if (data === null && named === undefined && keyState.alarmTimeoutMs === null)
       throw noStepHandlerError(prefix, "onAlarm");
+    const activity = ended && activityFor(prefix, keyState, ended);
     const { handlers, handleMessage, json, warnings } = keyState;
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
     const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1e3);
-    const calls = new StepCalls(keyState.alarmTimeoutMs !== null, keyState.namedAlarms, timeMs);
+    const calls = new StepCalls(keyState, this.options.random, timeMs);
     const step = addNode(stepOf(request, context, calls), this.options.node() as KeyStep["node"]);
+    const isMessage = data !== null && ended === undefined;
     let returned: unknown;
     try {
-      if (named !== undefined) await named(state, step);
+      if (ended !== undefined)
+        await activity?.end(state, step, ended, { key: context.key, warnings });
+      else if (named !== undefined) await named(state, step);
       else if (data === null) await handlers.onAlarm?.(state, step);
       else returned = await handleMessage(state, data, step, warnings);
     } catch (cause) {
       const rejection = rejectionIn(cause);
       // Hedgerow's own codes, as for an unknown method, do not end a queued call.
-      if (request.isQueued === true && rejection?.code.startsWith("hedgerow.") === false) {
+      if (
+        isMessage &&
+        request.isQueued === true &&
+        rejection?.code.startsWith("hedgerow.") === false
+      ) {
         const fields = { key: context.key, code: rejection.code, text: rejection.text };
         this.options.logger.warn(
           "a queued call was rejected, and its sender does not learn of it",
           fields,
         );
       }
-      if (data !== null || rejection === null) throw rejection ?? cause;
-      // An alarm has no sender that could get a rejection, so it counts as a failure.
+      if (isMessage || rejection === null) throw rejection ?? cause;
+      // An alarm, `done` or `failed` has no sender that could get a rejection, so it counts as a failure.
       throw new HedgerowError("handler_failed", rejection.message, { cause });
     } finally {
       calls.end();
@@ -108,15 +137,15 @@ export class KeyStateRunner implements StepRunner {
     let changed = json.encodeChanged(context.key, state, stored, before, warnings);
     if (changed !== undefined) {
       const losses = objects === null ? [] : json.findLosses(objects);
-      const findOmitted = data === null ? undefined : keyState.findOmitted;
+      const findOmitted = isMessage ? keyState.findOmitted : undefined;
       if (losses.length > 0)
         await json.checkLosses(context.key, losses, (loss) =>
           findOmitted?.(data as Uint8Array, loss),
         );
     } else if (
-      // Store an unchanged state in two cases. A new key that sets an alarm needs one, or the node would drop the
-      // alarm. And a generated value, such as a random default, would otherwise differ in the next step.
-      stored === null ? calls.setsAlarm : json.mayDecodeDifferently(context.key, stored, before)
+      // Store an unchanged state in two cases. A new key that sets an alarm or starts an activity needs one.
+      // And a generated value, such as a random default, would otherwise differ in the next step.
+      stored === null ? calls.needsState : json.mayDecodeDifferently(context.key, stored, before)
     )
       changed = json.encodeChanged(context.key, state, stored, null, warnings);
     return { reply, ...change, ...(changed !== undefined && { state: changed }) };
@@ -126,6 +155,18 @@ export class KeyStateRunner implements StepRunner {
 export function noStepHandlerError(prefix: string, missing: string): HedgerowError {
   const problem = `this process has no ${missing} for the state prefix ${JSON.stringify(prefix)}`;
   return new HedgerowError("no_handler", `${problem}: correct its actors or keyStates`);
+}
+
+/** Throws `no_handler` unless the process has the step that ends the activity. */
+function activityFor(
+  prefix: string,
+  { activities }: CheckedKeyState,
+  { name, failure }: EndedActivity,
+): CheckedActivity {
+  const activity = activities?.get(name);
+  if (activity !== undefined && (failure === undefined || activity.hasFailed)) return activity;
+  const step = failure === undefined ? "done" : "failed";
+  throw noStepHandlerError(prefix, `${step} of the activity ${JSON.stringify(name)}`);
 }
 
 /** Builds the `step` argument of a handler. Its methods do not use `this`, so a handler may destructure it. */
@@ -153,6 +194,8 @@ function stepOf(
     setAlarm: (delayMs, name) => calls.setAlarm(delayMs, name),
     setAlarmAt: (time, name) => calls.setAlarmAt(time, name),
     cancelAlarm: (name) => calls.cancelAlarm(name),
+    start: (name, input) => calls.start(name, input),
+    cancel: (id) => calls.cancel(id),
     delete: () => calls.delete(),
   };
 }

@@ -1,11 +1,9 @@
-import type {
-  AlarmChange,
-  AlarmPolicies,
-  NamedAlarmChange,
-  StepOutcome,
-} from "../../api/step-runner.ts";
+import type { AlarmChange, NamedAlarmChange, StepOutcome } from "../../api/step-runner.ts";
 import { usageError } from "../../errors.ts";
+import type { Random } from "../../runtime/runtime.ts";
 import { kindOf } from "../../runtime/value-kinds.ts";
+import { StepActivities } from "../activities/step-activities.ts";
+import type { CheckedKeyState } from "./checked-key-state.ts";
 import { isAlarmName } from "./alarm-policies.ts";
 
 /**
@@ -18,22 +16,29 @@ export const MAX_ALARM_DELAY_MS = 50 * 365 * 86_400_000;
 export class StepCalls {
   #plain: AlarmChange = {};
   #named: Map<string, NamedAlarmChange> | null = null;
+  #activities: StepActivities | null = null;
   #deletes = false;
   #phase: "running" | "ended" = "running";
 
   constructor(
-    private readonly handlesAlarm: boolean,
-    private readonly declared: AlarmPolicies | undefined,
+    private readonly declared: Pick<
+      CheckedKeyState,
+      "alarmTimeoutMs" | "namedAlarms" | "activities"
+    >,
+    private readonly random: Pick<Random, "id">,
     readonly timeMs: number,
   ) {}
 
   get change(): Omit<StepOutcome, "reply" | "state"> {
     if (this.#deletes) return { delete: true };
-    if (this.#named === null) return this.#plain;
-    return { ...this.#plain, namedAlarms: [...this.#named.values()] };
+    if (this.#named === null && this.#activities === null) return this.#plain;
+    const named = this.#named && { namedAlarms: [...this.#named.values()] };
+    return { ...this.#plain, ...named, ...this.#activities?.change };
   }
 
-  get setsAlarm(): boolean {
+  /** Whether the step sets an alarm or starts an activity. The node keeps those only for a key with a state. */
+  get needsState(): boolean {
+    if (this.#activities?.hasStarted) return true;
     const sets = ({ alarmInMs }: AlarmChange) => alarmInMs !== undefined;
     return sets(this.#plain) || (this.#named !== null && [...this.#named.values()].some(sets));
   }
@@ -62,6 +67,14 @@ export class StepCalls {
     this.#record(name, { cancelAlarm: true });
   }
 
+  start(name: string, input: unknown): string {
+    return this.#activitiesFor("start").start(name, input);
+  }
+
+  cancel(id: string): void {
+    this.#activitiesFor("cancel").cancel(id);
+  }
+
   delete(): void {
     this.#checkRunning("delete");
     this.#deletes = true;
@@ -72,11 +85,18 @@ export class StepCalls {
    * declare at least one named alarm, since the node does not load the key's named alarms otherwise.
    */
   checkName(method: string, name: string): void {
-    if (this.declared === undefined || !isAlarmName(name)) throw unknownNameError(method, name);
+    if (this.declared.namedAlarms === undefined || !isAlarmName(name))
+      throw unknownNameError(method, name);
   }
 
   end(): void {
     this.#phase = "ended";
+  }
+
+  #activitiesFor(method: string): StepActivities {
+    this.#checkRunning(method);
+    this.#activities ??= new StepActivities(this.declared.activities, this.random);
+    return this.#activities;
   }
 
   #record(name: string | undefined, change: AlarmChange): void {
@@ -86,10 +106,11 @@ export class StepCalls {
 
   #checkMaySetAlarm(method: string, name: string | undefined): void {
     this.#checkRunning(method);
-    if (name !== undefined && this.declared?.has(name) !== true)
+    if (name !== undefined && this.declared.namedAlarms?.has(name) !== true)
       throw unknownNameError(method, name);
-    if (name === undefined && !this.handlesAlarm) {
-      const fix = this.declared === undefined ? "add one" : "add one, or give an alarm's name";
+    if (name === undefined && this.declared.alarmTimeoutMs === null) {
+      const fix =
+        this.declared.namedAlarms === undefined ? "add one" : "add one, or give an alarm's name";
       throw usageError(`${method}: the state has no onAlarm: ${fix}`);
     }
     if (this.#deletes)

@@ -70,6 +70,11 @@ export function checkTypes(what: string, parameters: unknown, result: unknown): 
     throw usageError(`${what}: the result has no type: give ${TYPES}`);
 }
 
+/** Throws `invalid_argument`. */
+export function checkType(what: string, type: unknown): void {
+  if (!isType(type)) throw usageError(`${what} is no type: give ${TYPES}`);
+}
+
 function isType(given: unknown): boolean {
   const schema = given as Partial<ParameterSchema> | null | undefined;
   return BUILT_IN.has(given) || typeof schema?.["~standard"]?.validate === "function";
@@ -173,15 +178,24 @@ export class ArgumentChecker {
   }
 }
 
-/** The check of one method's result. */
+/** The check of one method's result, or of an activity's input or result. */
 export class ResultChecker {
   readonly #type: DeclaredType;
 
+  /** `what` names the value in warnings, as in "the result of bid". */
   constructor(
-    private readonly method: string,
+    private readonly what: string,
     type: ActorParameter,
   ) {
     this.#type = declaredType(type);
+  }
+
+  /** Describes why parsed JSON does not fit, or returns null. It cannot wait, so it leaves an async schema to `check`. */
+  findProblem(given: unknown): string | null {
+    const result = this.#type.validate(given);
+    if (!("then" in result)) return result.issues ? describeMisfit(result.issues[0], given) : null;
+    result.then(undefined, () => {}); // an unhandled rejection would end the process
+    return null;
   }
 
   /** Takes parsed JSON, and returns it as its schema does. It warns of the fields that the schema drops. */
@@ -203,7 +217,7 @@ export class ResultChecker {
     const [first] = result.issues?.flatMap((issue) => fillNull(root, issue)) ?? [];
     if (first === undefined) return await this.#valueOf(given, result, fail, site);
     const value = await this.check(root[0], fail, site);
-    site.warnings.warnOfNull(site.key, `the result of ${this.method}`, first);
+    site.warnings.warnOfNull(site.key, this.what, first);
     return value;
   }
 
@@ -213,9 +227,9 @@ export class ResultChecker {
     fail: (problem: string) => Error,
     site: CallSite,
   ): Promise<unknown> {
-    if (result.issues) throw fail(`does not fit its type${describeIssue(result.issues[0], given)}`);
+    if (result.issues) throw fail(describeMisfit(result.issues[0], given));
     for (const { path } of (await this.#type.dropped.find(given, result.value)) ?? [])
-      site.warnings.warnOfDroppedField(site.key, `the result of ${this.method}`, path);
+      site.warnings.warnOfDroppedField(site.key, this.what, path);
     return result.value;
   }
 }
@@ -246,6 +260,10 @@ function fillNull(root: unknown[], issue: SchemaIssue): Path[] {
 
 function pathOfIssue(issue: SchemaIssue | undefined): Path {
   return issue?.path?.map((part) => String(typeof part === "object" ? part.key : part)) ?? [];
+}
+
+function describeMisfit(issue: SchemaIssue | undefined, given: unknown): string {
+  return `does not fit its type${describeIssue(issue, given)}`;
 }
 
 function describeIssue(issue: SchemaIssue | undefined, given: unknown): string {

@@ -76,7 +76,7 @@ const newContext = (): MessageContext => {
 test("a message during the start gets its node afterwards, or fails with the start", async () => {
   const onBroadcast: Handler = (_, { node }) => node.address;
   const [starting, failing] = [1, 2].map(
-    () => new ProgramHandlers({ onBroadcast }, webRuntime().clock, silentLogger),
+    () => new ProgramHandlers({ onBroadcast }, webRuntime(), silentLogger),
   ) as [ProgramHandlers, ProgramHandlers];
   const replies = [starting, failing].map(({ handlers }) =>
     handlers.onBroadcast?.(DATA, newContext()),
@@ -92,7 +92,7 @@ test("a message during the start gets its node afterwards, or fails with the sta
 test("if the lease has just ended, onSend does not run, and the sender gets not_leader", () => {
   const onSend: MessageHandler = () => "reply";
   const onKey: KeyHandler = () => "reply"; // the types of older releases still fit
-  const program = new ProgramHandlers({ onSend, onKey }, webRuntime().clock, silentLogger);
+  const program = new ProgramHandlers({ onSend, onKey }, webRuntime(), silentLogger);
   program.started(fakeNode(), { election: { lease: { heldLease: () => null } } } as Core);
   expect(() => program.handlers.onSend?.(DATA, newContext())).toThrow(
     expect.objectContaining({ error: expect.objectContaining({ code: "not_leader" }) }),

@@ -1811,7 +1811,7 @@ interface QueuedCallInfo {
 }
 /** A step that has begun, and has not ended. */
 interface StepInfo {
-    /** `call`, `alarm` or `queued_call`. Later releases may add kinds. */
+    /** `call`, `alarm`, `queued_call` or `activity_end`. Later releases may add kinds. */
     readonly kind: string;
     /** The method, or the alarm's name. Empty if it has none, or if that is not known yet. */
     readonly name: string;

@@ -9,6 +9,8 @@ export const MAX_VALUE_BYTES = 2 * 1024 * 1024;
 export const MAX_ID_BYTES = 128;
 /** Maximum rows of one commit. */
 export const MAX_BATCH_ENTRIES = 1000;
+/** Maximum rows of one commit. Only a step needs more than a batch: two rows for each of 1,000 activities, and its own. */
+export const MAX_COMMIT_ENTRIES = 2048;
 /** Maximum bytes of a message or a broadcast, and of its reply. */
 export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 /** Maximum bytes of a queued call's key, which must fit into an index, and of its message. */

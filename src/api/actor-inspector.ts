@@ -46,7 +46,7 @@ export interface QueuedCallInfo {
 
 /** A step that has begun, and has not ended. */
 export interface StepInfo {
-  /** `call`, `alarm` or `queued_call`. Later releases may add kinds. */
+  /** `call`, `alarm`, `queued_call` or `activity_end`. Later releases may add kinds. */
   readonly kind: string;
   /** The method, or the alarm's name. Empty if it has none, or if that is not known yet. */
   readonly name: string;

@@ -11,7 +11,7 @@ import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
 import { newerStateError, versionOfState } from "../portable/actors/state-version.ts";
 import { sleep } from "../runtime/operation.ts";
-import { crashError, noStateHandlerError } from "../owners/step-errors.ts";
+import { attemptKindOf, crashError, noStateHandlerError } from "../owners/step-errors.ts";
 import type { Attachment } from "./attachment.ts";
 import { stopsInOrder } from "./crash-history.ts";
 import type { ListedGrant } from "./grants.ts";
@@ -93,7 +93,12 @@ export class MessageRelay {
     this.#toStateHandler = {
       ...this.#toOwner,
       handler: "actors or keyStates for the key's prefix",
-      handles({ stateHandlers }, { fields: { step: { prefix = "", isAlarm, alarmName } = {} } }) {
+      handles({ stateHandlers }, { fields: { step = {} } }) {
+        const { prefix = "", isAlarm, alarmName, activityEnd } = step;
+        if (activityEnd !== undefined) {
+          const { name = "", outcome } = activityEnd;
+          return stateHandlers.endsActivity(prefix, name, outcome?.case === "result");
+        }
         if (alarmName !== undefined)
           return stateHandlers.namedAlarms(prefix)?.has(alarmName) === true;
         return isAlarm ? stateHandlers.alarmTimeoutMs(prefix) !== null : stateHandlers.has(prefix);
@@ -238,7 +243,7 @@ export class MessageRelay {
     { attachment, token }: ListedGrant,
   ): Promise<DeliveryOutcome> {
     const { key = "", step } = message.fields;
-    const kind = step?.isAlarm === true ? "alarm" : "queued call";
+    const kind = attemptKindOf(step?.isAlarm === true, step?.activityEnd !== undefined);
     this.#attemptProcesses.set(key, attachment);
     let outcome: DeliveryOutcome;
     try {
@@ -383,7 +388,7 @@ function checkStepFits(
   const stored = versionOfState(step.state);
   const version = stateHandlers.versionOf(step.prefix ?? "") ?? 1;
   if (stored > version) throw newerStateError(key, stored, version);
-  if (step.namedAlarms === undefined && stateHandlers.namedAlarms(step.prefix ?? "") !== undefined)
+  if (step.namedAlarms === undefined && stateHandlers.needsNamedAlarms(step.prefix ?? ""))
     throw new HedgerowError("moved", "sendToOwner: another process has got the key: try again");
 }
 

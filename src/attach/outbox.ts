@@ -289,11 +289,23 @@ export class Outbox {
 /** Counts the characters of a state or of metadata, which is close enough for batches and limits. */
 function bytesOf({ data, step, stream }: OutgoingMessage["fields"]): number {
   if (stream !== undefined) return JSON.stringify(stream.metadata).length;
-  return data.length + (step?.state?.length ?? 0);
+  return data.length + (step === undefined ? 0 : stepLengthOf(step));
+}
+
+/** The characters of a step's state, and of the input and result of the activity that it ends. */
+export function stepLengthOf({
+  state = "",
+  activityEnd,
+}: NonNullable<OutgoingMessage["fields"]["step"]>): number {
+  if (activityEnd === undefined) return state.length;
+  const { input = "", outcome } = activityEnd;
+  const result = outcome?.case === "result" ? outcome.value : "";
+  return state.length + input.length + result.length;
 }
 
 function outcomeOf(given: DeliveryResult): DeliveryOutcome {
-  const { result, rejection, change, hasExited, wasInterrupted } = given;
+  const { result, rejection, hasExited, wasInterrupted } = given;
+  const change = given.changeWithActivities ?? given.change;
   if (rejection !== undefined) return { case: "rejection", value: rejection };
   if (result.case === "refused") return result;
   if (result.case === "failure")

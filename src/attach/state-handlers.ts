@@ -1,8 +1,14 @@
-import { type AlarmPolicies, DEFAULT_ALARM_TIMEOUT_MS } from "../api/step-runner.ts";
+import {
+  type ActivityHandlers,
+  type AlarmPolicies,
+  type DeclaredActivities,
+  DEFAULT_ALARM_TIMEOUT_MS,
+} from "../api/step-runner.ts";
 import { usageError } from "../errors.ts";
-import type { StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ActivityHandler, StateHandler } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkFilled, MAX_KEY_BYTES } from "../limits.ts";
-import { alarmPoliciesOf } from "../portable/actors/alarm-policies.ts";
+import { MAX_ACTIVITY_NAMES } from "../portable/actors/activity-limits.ts";
+import { alarmPoliciesOf, checkAlarmName } from "../portable/actors/alarm-policies.ts";
 import {
   MAX_ALARM_TIMEOUT_MS,
   MAX_CONCURRENT_ALARMS,
@@ -20,6 +26,7 @@ export class ProcessStateHandlers {
   readonly #threadLimits = new Map<string, number>();
   readonly #methods = new Map<string, ReadonlySet<string>>();
   readonly #namedAlarms = new Map<string, AlarmPolicies | undefined>();
+  readonly #activities = new Map<string, DeclaredActivities>();
 
   /** Throws `invalid_argument`. */
   constructor(handlers: readonly StateHandler[]) {
@@ -32,6 +39,7 @@ export class ProcessStateHandlers {
       maxThreads = 0,
       namedAlarms,
       methods,
+      activities,
     } of handlers) {
       checkFilled("attach: a state prefix", prefix, MAX_KEY_BYTES);
       const name = JSON.stringify(prefix);
@@ -44,6 +52,11 @@ export class ProcessStateHandlers {
         prefix,
         alarmPoliciesOf(`attach: ${name}.named_alarms`, namedAlarms?.handlers ?? []),
       );
+      if (activities.length > 0)
+        this.#activities.set(
+          prefix,
+          declaredActivitiesOf(`attach: ${name}.activities`, activities),
+        );
       if (methods !== undefined) this.#methods.set(prefix, new Set(methods.names));
       if (maxThreads > 0) this.#threadLimits.set(prefix, maxThreads);
       if (maxConcurrentAlarms > 0)
@@ -85,8 +98,38 @@ export class ProcessStateHandlers {
     return this.#namedAlarms.get(prefix);
   }
 
+  activities(prefix: string): DeclaredActivities | undefined {
+    return this.#activities.get(prefix);
+  }
+
+  /** Whether the prefix's steps need the row of named alarms, which also has the marker of activities. */
+  needsNamedAlarms(prefix: string): boolean {
+    return this.namedAlarms(prefix) !== undefined || this.#activities.has(prefix);
+  }
+
+  /** Whether the handler has the activity's `done` for a result, or else its `failed`. */
+  endsActivity(prefix: string, name: string, hasResult: boolean): boolean {
+    const handlers = this.activities(prefix)?.get(name);
+    return (hasResult ? handlers?.hasDone : handlers?.hasFailed) === true;
+  }
+
   /** null if no handler takes the prefix's alarms. */
   alarmTimeoutMs(prefix: string): number | null {
     return this.#alarmTimeoutsMs.get(prefix) ?? null;
   }
+}
+
+function declaredActivitiesOf(
+  what: string,
+  declared: readonly ActivityHandler[],
+): DeclaredActivities {
+  if (declared.length > MAX_ACTIVITY_NAMES)
+    throw usageError(`${what} has ${declared.length} names: give at most ${MAX_ACTIVITY_NAMES}`);
+  const activities = new Map<string, ActivityHandlers>();
+  for (const { name, hasDone, hasFailed } of declared) {
+    checkAlarmName(what, name);
+    if (activities.has(name)) throw usageError(`${what} has the name "${name}" twice: drop one`);
+    activities.set(name, { hasDone, hasFailed });
+  }
+  return activities;
 }

@@ -2,9 +2,20 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
-import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../api/step-runner.ts";
+import type {
+  AlarmPolicies,
+  DeclaredActivities,
+  EndedActivity,
+  StepOutcome,
+  StepRequest,
+  StepRunner,
+} from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import type { StepChange, StepInputSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type {
+  ActivityEndSchema,
+  StepChange,
+  StepInputSchema,
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Grants } from "./grants.ts";
 import type { MessageRelay } from "./message-relay.ts";
 
@@ -39,6 +50,10 @@ export class StepRelay implements StepRunner {
     return this.grants.activeOwner?.stateHandlers.namedAlarms(prefix);
   }
 
+  activities(prefix: string): DeclaredActivities | undefined {
+    return this.grants.activeOwner?.stateHandlers.activities(prefix);
+  }
+
   maxThreads(prefix: string): number | undefined {
     return this.grants.activeOwner?.stateHandlers.maxThreads(prefix);
   }
@@ -71,6 +86,7 @@ export function stepInputOf(
     prefix,
     isAlarm: data === null,
     ...(request.isQueued === true && { isQueued: true }),
+    ...(request.endedActivity && { activityEnd: activityEndOf(request.endedActivity) }),
     ...(timeMs !== undefined && { timeMs }),
     ...(state !== null && { state }),
     ...(alarmAt !== null && { alarmTime: timestampFromMs(alarmAt) }),
@@ -81,9 +97,21 @@ export function stepInputOf(
   };
 }
 
+function activityEndOf({
+  result,
+  failure,
+  ...started
+}: EndedActivity): MessageInitShape<typeof ActivityEndSchema> {
+  if (failure === undefined) return { ...started, outcome: { case: "result", value: result } };
+  return { ...started, outcome: { case: "failure", value: failure } };
+}
+
 /** Throws `handler_failed` if the process's result has no change. */
 export function outcomeOfChange(reply: Uint8Array, change: StepChange | undefined): StepOutcome {
   if (change !== undefined) return { ...change, namedAlarms: change.namedAlarms?.changes, reply };
   const problem = "the attached process has replied to a step without a change";
-  throw new HedgerowError("handler_failed", `${problem}: give one, even if it is empty`);
+  throw new HedgerowError(
+    "handler_failed",
+    `${problem}: give one, even if it is empty. If the step starts or cancels an activity, update all nodes, since 0.11.0 drops such a change`,
+  );
 }

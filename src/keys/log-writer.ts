@@ -34,16 +34,20 @@ import {
   type Change,
   type Condition,
   checkWrite,
+  isLargeWrite,
   isOversized,
   lacksFence,
   MAX_WRITE_KEYS,
   type Write,
   writeBytes,
+  type WriteParts,
 } from "./write.ts";
 import { WriteOrder } from "./write-order.ts";
 
 /** Size of the pages in which keys with a prefix are deleted. */
 const PREFIX_PAGE = { count: MAX_WRITE_KEYS, bytes: 4 * 1024 * 1024 } as const;
+/** Maximum rows of a step without activities: the state, the two rows of alarms, and a call's record. */
+const STEP_ROWS = 4;
 
 const TOMBSTONES = { delete: "deleted", purge: "purged" } as const;
 type Removal = keyof typeof TOMBSTONES;
@@ -130,14 +134,30 @@ export class LogWriter {
     return count;
   }
 
-  /** With `queuedCall`, this node commits by itself: `Commit` cannot carry the deletion of the call. */
-  transact(
+  transact(transaction: Transaction, options: TransactionOptions = {}): Promise<PutResult> {
+    const { changes, conditions } = partsOf(transaction);
+    return this.#write("transaction", changes, conditions, options);
+  }
+
+  /**
+   * Like `transact`, with the higher limits of a step. This node commits by itself what `Commit` cannot carry: a write
+   * beyond the limits of users, and the deletion of a queued call.
+   */
+  transactStep(
     transaction: Transaction,
-    options: TransactionOptions = {},
+    options: TransactionOptions,
     queuedCall?: string,
   ): Promise<PutResult> {
-    const { changes, conditions } = partsOf(transaction);
-    return this.#write("transaction", changes, conditions, options, queuedCall);
+    const parts = partsOf(transaction);
+    const isLarge = parts.changes.length > STEP_ROWS && isLargeWrite(parts);
+    const step =
+      isLarge || queuedCall !== undefined
+        ? {
+            ...(isLarge && { isLargeStep: true as const }),
+            ...(queuedCall !== undefined && { queuedCall }),
+          }
+        : undefined;
+    return this.#write("transaction", parts.changes, parts.conditions, options, step);
   }
 
   /** Like `transact`, with the checks of `putForUser`. An import may restore any state. */
@@ -157,12 +177,12 @@ export class LogWriter {
     changes: readonly Change[],
     conditions: readonly Condition[],
     options: PutOptions & Admission & Validity,
-    queuedCall?: string,
+    directStep?: Pick<Write, "queuedCall" | "isLargeStep">,
     unversioned: readonly string[] | null = null,
   ): Promise<PutResult> {
     const { runtime, shutdown, putTimeoutMs, sender, format, onFenced, reader } = this.options;
     let write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
-    if (queuedCall !== undefined) write = { ...write, queuedCall };
+    if (directStep !== undefined) write = { ...write, ...directStep };
     checkWrite(write, entryLimitsOf(this.options));
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     const { watchStarts } = reader;
@@ -175,7 +195,7 @@ export class LogWriter {
       if (unversioned) await this.#checkVersionsKept(unversioned, operation);
       write = await this.#prepare(write, operation, turn);
     }
-    const isDirect = options.directWrite === true || queuedCall !== undefined || isOversized(write);
+    const isDirect = options.directWrite === true || directStep !== undefined || isOversized(write);
     const bytes = writeBytes(write);
     const send = () =>
       sender.send(write, bytes, operation, isDirect, options[VALID_UNTIL] ?? Infinity);
@@ -233,7 +253,7 @@ export class LogWriter {
   }
 }
 
-function partsOf(transaction: Transaction): Pick<Write, "changes" | "conditions"> {
+function partsOf(transaction: Transaction): WriteParts {
   const changes: Change[] = [
     ...(transaction.put ?? []).map((put) => ({
       key: put.key,

@@ -5,6 +5,7 @@ import {
   checkValue,
   type EntryLimits,
   exceeds,
+  MAX_COMMIT_ENTRIES,
   MAX_KEY_BYTES,
   MAX_MESSAGE_BYTES,
   MAX_VALUE_BYTES,
@@ -16,6 +17,9 @@ import { isTombstone, type Mark } from "./marks.ts";
 export const MAX_WRITE_KEYS = 100;
 /** Maximum bytes of a write's keys, values and versions together. */
 export const MAX_WRITE_BYTES = MAX_MESSAGE_BYTES;
+/** The same limits for a step. Its activities may have 2 MiB of inputs, and long keys. One row remains for a due row. */
+const STEP_LIMITS = { keys: MAX_COMMIT_ENTRIES - 1, bytes: 5 * MAX_WRITE_BYTES } as const;
+const USER_LIMITS = { keys: MAX_WRITE_KEYS, bytes: MAX_WRITE_BYTES } as const;
 
 /** A new version of a key. */
 export interface Change {
@@ -42,6 +46,19 @@ export interface Write {
   readonly fence: Fence | null;
   /** Id of a queued call that must still wait, and that the commit deletes. Such a write is never sent to the leader. */
   readonly queuedCall?: string;
+  /** Whether it is a step's commit beyond the limits of users. No leader takes such a write in a `Commit`. */
+  readonly isLargeStep?: true;
+}
+
+export type WriteParts = Pick<Write, "changes" | "conditions">;
+
+/** Whether the write exceeds the limits of a user's transaction. */
+export function isLargeWrite(write: WriteParts): boolean {
+  const mayHaveMany = write.changes.length + write.conditions.length > MAX_WRITE_KEYS;
+  return (
+    (mayHaveMany && new Set(keysOf(write)).size > MAX_WRITE_KEYS) ||
+    writeBytes(write) > MAX_WRITE_BYTES
+  );
 }
 
 /** Whether the write is a put that the first format of the log allows: one key, and no mark. */
@@ -53,7 +70,7 @@ export function isPlainPut({ changes, conditions }: Write): boolean {
 }
 
 /** The keys that the write changes or checks. A key may occur twice. */
-export function keysOf({ changes, conditions }: Write): string[] {
+export function keysOf({ changes, conditions }: WriteParts): string[] {
   return [...changes, ...conditions].map(({ key }) => key);
 }
 
@@ -70,7 +87,7 @@ export function callOf({ changes, conditions }: Write): string {
   return change?.mark === "deleted" ? "delete" : change?.mark === "purged" ? "purge" : "put";
 }
 
-export function writeBytes({ changes, conditions }: Write): number {
+export function writeBytes({ changes, conditions }: WriteParts): number {
   let bytes = 0;
   for (const { key, value } of changes) bytes += Buffer.byteLength(key) + Buffer.byteLength(value);
   for (const { key, version } of conditions) bytes += Buffer.byteLength(key + version);
@@ -111,10 +128,11 @@ function checkTransaction(write: Write): void {
   if (id === NO_APPEND_ID) throw usageError("transaction: id - is not valid: give another id");
   checkDistinct(changes, "put or delete");
   checkDistinct(conditions, "condition");
+  const limits = write.isLargeStep ? STEP_LIMITS : USER_LIMITS;
   const keys = new Set(keysOf(write)).size;
-  if (keys > MAX_WRITE_KEYS) throw tooLargeError(`${keys} keys`, MAX_WRITE_KEYS);
+  if (keys > limits.keys) throw tooLargeError(`${keys} keys`, limits.keys);
   const bytes = writeBytes(write);
-  if (bytes > MAX_WRITE_BYTES) throw tooLargeError(`${bytes} bytes`, MAX_WRITE_BYTES);
+  if (bytes > limits.bytes) throw tooLargeError(`${bytes} bytes`, limits.bytes);
 }
 
 function checkDistinct(items: readonly { readonly key: string }[], what: string): void {

@@ -36,7 +36,9 @@ export interface TurnWork {
   readonly data?: Uint8Array | string | null;
   readonly alarmName?: string;
   readonly isQueued?: boolean;
-  /** The id of a queued call. */
+  /** Present for an activity's `done` or `failed`. */
+  readonly endedActivity?: { readonly name: string };
+  /** The id of a queued call, or of that activity. */
   readonly id?: string;
 }
 

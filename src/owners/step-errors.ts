@@ -18,6 +18,12 @@ export function directWriteError(key: string, code: "moved" | "conflict" = "move
   return new HedgerowError(code, `${problem}: change a state only through its handler`);
 }
 
+/** The error for a step whose outcome breaks a rule. `problem` begins with a verb, and ends with the fix. */
+export function invalidStepError(key: string, problem: string): HedgerowError {
+  const message = `the step of ${JSON.stringify(key)} has stored nothing, since it ${problem}`;
+  return new HedgerowError("handler_failed", message);
+}
+
 /** The error for a handler whose process has ended or is silent, or whose connection broke. `cause` is the runner's error. */
 export function noResultError(key: string, cause?: HedgerowError): HedgerowError {
   const worker = cause instanceof WorkerCrashError ? cause.worker : "";
@@ -43,7 +49,18 @@ export class WorkerCrashError extends HedgerowError {
 const CRASH_PROBLEMS = {
   alarm: "the alarm's handler has exited, or has failed as its process ended",
   "queued call": "the queued call's handler has exited, or has failed as its process ended",
+  "activity's end":
+    "the activity's `done` or `failed` has exited, or has failed as its process ended",
 } as const;
+
+/** The kind of an attempt in errors. */
+export function attemptKindOf(
+  isAlarm: boolean,
+  endsActivity: boolean,
+): keyof typeof CRASH_PROBLEMS {
+  if (isAlarm) return "alarm";
+  return endsActivity ? "activity's end" : "queued call";
+}
 
 /**
  * The error that a `StepRunner` throws if a dying process still reports its handler's `failure`. The attempt counts

@@ -6,7 +6,7 @@ import {
   checkText,
   checkValue,
   type EntryLimits,
-  MAX_BATCH_ENTRIES,
+  MAX_COMMIT_ENTRIES,
   MAX_ID_BYTES,
   MAX_KEY_BYTES,
 } from "../limits.ts";
@@ -152,8 +152,8 @@ export function checkPrefixRead(prefix: string, timestamp: number, { count }: Pa
 
 function checkBatchSize(...sizes: number[]): void {
   const size = Math.max(...sizes);
-  if (size <= MAX_BATCH_ENTRIES) return;
-  const message = `a batch of ${size} entries, the limit is ${MAX_BATCH_ENTRIES}: split it`;
+  if (size <= MAX_COMMIT_ENTRIES) return;
+  const message = `a batch of ${size} entries, the limit is ${MAX_COMMIT_ENTRIES}: split it`;
   throw new HedgerowError("too_large", message);
 }
 

@@ -470,7 +470,7 @@ export interface LogStore {
   /**
    * Writes all rows or none. Refuses the commit if a condition does not hold, if a row's key and id exist, or if the
    * log's time is after `validUntil`. A `-` row replaces its predecessor. Throws `too_large` for more than
-   * MAX_BATCH_ENTRIES rows, and `invalid_argument` for a commit beyond the store's abilities.
+   * MAX_COMMIT_ENTRIES rows, and `invalid_argument` for a commit beyond the store's abilities.
    *
    * If `versionsPerKey` is `any`, the rows get consecutive timestamps. After `committed`, all versions that were
    * visible before the call are durable, even if the commit has no rows.
@@ -479,7 +479,7 @@ export interface LogStore {
    * reads. null: a direct write.
    */
   commit(commit: Commit, fence: Fence | null, options?: CommitOptions): Promise<CommitOutcome>;
-  /** Reads versions and tokens in one snapshot. Each list has at most MAX_BATCH_ENTRIES items. */
+  /** Reads versions and tokens in one snapshot. Each list has at most MAX_COMMIT_ENTRIES items. */
   lookUp(lookup: Lookup, options?: LookupOptions): Promise<LookupResult>;
   /** The table's end: no version has a greater timestamp, and every later commit has. It never decreases. */
   end(options?: CallOptions): Promise<number>;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_BATCH_ENTRIES } from "../../src/limits.ts";
+import { MAX_COMMIT_ENTRIES } from "../../src/limits.ts";
 import {
   type Commit,
   type Entry,
@@ -230,9 +230,9 @@ export function commitContract(makeWorld: MakeWorld): void {
     test("a commit with more than the maximum of rows is rejected", async () => {
       const keyed = (length: number) =>
         Array.from({ length }, (_, n) => entry(`key-${n}`, "1", "v"));
-      await expectCode(commit(keyed(MAX_BATCH_ENTRIES + 1)), "too_large");
+      await expectCode(commit(keyed(MAX_COMMIT_ENTRIES + 1)), "too_large");
       expect(await values("key-0")).toEqual([]);
-      expect(await commit(keyed(MAX_BATCH_ENTRIES))).toBe("committed");
+      expect(await commit(keyed(MAX_COMMIT_ENTRIES))).toBe("committed");
     });
 
     test("invalid conditions are rejected", async () => {

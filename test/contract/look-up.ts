@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_BATCH_ENTRIES } from "../../src/limits.ts";
+import { MAX_COMMIT_ENTRIES } from "../../src/limits.ts";
 import { type Lookup, NO_APPEND_ID } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
@@ -89,9 +89,9 @@ export function lookUpContract(makeWorld: MakeWorld): void {
       await expectCode(lookUp({ locks: [""] }), "invalid_argument");
       await expectCode(lookUp({ ids: [{ key: "k", id: "" }] }), "invalid_argument");
       await expectCode(lookUp({ ids: [{ key: "k", id: "i".repeat(129) }] }), "too_large");
-      const keys = Array.from({ length: MAX_BATCH_ENTRIES + 1 }, (_, n) => `${n}`);
+      const keys = Array.from({ length: MAX_COMMIT_ENTRIES + 1 }, (_, n) => `${n}`);
       await expectCode(lookUp({ keys }), "too_large");
-      expect((await lookUp({ keys: keys.slice(1) })).newest.length).toBe(MAX_BATCH_ENTRIES);
+      expect((await lookUp({ keys: keys.slice(1) })).newest.length).toBe(MAX_COMMIT_ENTRIES);
     });
   });
 }

@@ -10163,7 +10163,7 @@ func (*FinishActivitiesResponse) Descriptor() ([]byte, []int) {
 type RunningStep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// `call`, `alarm` or `queued_call`. Later releases may add kinds.
+	// `call`, `alarm`, `queued_call`, or `activity_end` for `done` and `failed`. Later releases may add kinds.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The method, or the alarm's name. Empty for a message without a method, for the alarm without a name, and while the
 	// owner has not read it yet.

@@ -3377,7 +3377,10 @@ var OPTIONS3 = {
   onGap: CALLBACK_RULE,
   background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
-  activityGraceMs: [`a number of milliseconds from 0 to ${MAX_ACTIVITY_GRACE_MS}`, (given) => typeof given === "number" && given >= 0 && given <= MAX_ACTIVITY_GRACE_MS],
+  activityGraceMs: [
+    `a number of milliseconds from 0 to ${MAX_ACTIVITY_GRACE_MS}`,
+    (given) => typeof given === "number" && given >= 0 && given <= MAX_ACTIVITY_GRACE_MS
+  ],
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal]
 };
 function attachOptionsOf(address, options = {}) {
@@ -15025,7 +15028,17 @@ function isWanted({ delivery: { kind, step, stream }, operation }) {
   const { timeoutMs } = operation;
   return !isAttempt(step) || !hasAlarmWaitedTooLong(timeoutMs - operation.remainingMs(), timeoutMs);
 }
-function stepRequestOf({ prefix, state, isAlarm, isQueued, alarmName, alarmTime, namedAlarms, timeMs, activityEnd }, data) {
+function stepRequestOf({
+  prefix,
+  state,
+  isAlarm,
+  isQueued,
+  alarmName,
+  alarmTime,
+  namedAlarms,
+  timeMs,
+  activityEnd
+}, data) {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
   const namedAlarmTimes = namedAlarms && new Map(namedAlarms.times.map(({ name, atMs }) => [name, atMs]));
   return {
@@ -15066,7 +15079,16 @@ function stepResult({ grant, operation, maxReplyBytes }, outcome) {
   const namedAlarms = changes && create14(NamedAlarmChangesSchema, { changes });
   const startedActivities = outcome.startedActivities?.map((each) => create14(ActivityStartSchema, each)) ?? [];
   const canceledActivities = [...outcome.canceledActivities ?? []];
-  const change = { state, alarmInMs, alarmAtMs, cancelAlarm, namedAlarms, startedActivities, canceledActivities, delete: deletes };
+  const change = {
+    state,
+    alarmInMs,
+    alarmAtMs,
+    cancelAlarm,
+    namedAlarms,
+    startedActivities,
+    canceledActivities,
+    delete: deletes
+  };
   const result = replyResult(reply, maxReplyBytes);
   const hasActivities = startedActivities.length > 0 || canceledActivities.length > 0;
   return hasActivities ? { ...result, changeWithActivities: change } : { ...result, change };
@@ -15755,7 +15777,9 @@ class OutcomeSender {
     await this.#senders.drained(this.runtime.clock, limitMs);
     if (this.#unsent > 0) {
       const problem = "the ends of activities were not stored before the close, so they may run again";
-      this.logger.warn(`${problem}: check the nodes and their database`, { activities: this.#unsent });
+      this.logger.warn(`${problem}: check the nodes and their database`, {
+        activities: this.#unsent
+      });
     }
     this.#closed.abort(new HedgerowError("stopped", "the process has closed"));
   }
@@ -15791,7 +15815,10 @@ class OutcomeSender {
     let timeoutMs = TIMEOUT_MS.first;
     while (!signal.aborted) {
       try {
-        await this.calls.finish(create16(FinishActivitiesRequestSchema, { attempts }), { timeoutMs, signal });
+        await this.calls.finish(create16(FinishActivitiesRequestSchema, { attempts }), {
+          timeoutMs,
+          signal
+        });
         return this.#failures.onSuccess();
       } catch (error) {
         if (HedgerowError.is(error, "too_large")) {
@@ -15862,7 +15889,10 @@ class RunningAttempt {
       const returned = await this.context.pacer.run(null, () => this.#begin(input));
       if (this.#phase === "ended")
         return;
-      this.#end(this.#decided ?? { case: "result", value: await declared.encodeResult(returned, { key, warnings }) });
+      this.#end(this.#decided ?? {
+        case: "result",
+        value: await declared.encodeResult(returned, { key, warnings })
+      });
     } catch (thrown) {
       this.lock.check();
       this.#end(this.#outcomeOfThrow(thrown));
@@ -15943,7 +15973,13 @@ class RunningAttempt {
   }
   #warn(message, fields) {
     const { prefix, key, name, id, attempt } = this.attempt;
-    this.context.warner.warn(`${prefix} ${name} ${message}`, message, { key, activity: name, id, attempt, ...fields });
+    this.context.warner.warn(`${prefix} ${name} ${message}`, message, {
+      key,
+      activity: name,
+      id,
+      attempt,
+      ...fields
+    });
   }
 }
 function failureOf2(thrown) {
@@ -15981,7 +16017,10 @@ class ActivityWorker {
     const { clock } = runtime;
     this.#id = runtime.random.id();
     for (const offered of options.activities)
-      this.#offers.set(offerNameOf(offered.prefix, offered.declared.name), { ...offered, running: 0 });
+      this.#offers.set(offerNameOf(offered.prefix, offered.declared.name), {
+        ...offered,
+        running: 0
+      });
     const warner = new RateLimitedWarner(clock, logger);
     this.#context = { clock, warner, pacer: new HandlerPacer(clock), keepLock, node, runHandler };
     this.#outcomes = new OutcomeSender(runtime, logger, calls);
@@ -16004,7 +16043,10 @@ class ActivityWorker {
     return this.#closed;
   }
   async #close() {
-    const { runtime: { clock }, waits } = this.options;
+    const {
+      runtime: { clock },
+      waits
+    } = this.options;
     if (this.#phase === "new")
       this.#withdrawn.resolve();
     this.#phase = "closing";
@@ -16026,7 +16068,10 @@ class ActivityWorker {
     await this.#outcomes.close(FLUSH_MS);
   }
   async #poll() {
-    const { runtime: { clock }, calls } = this.options;
+    const {
+      runtime: { clock },
+      calls
+    } = this.options;
     let wasIdle = false;
     while (this.#phase !== "closed") {
       if (this.#interruption.signal.aborted)
@@ -16037,7 +16082,10 @@ class ActivityWorker {
       const sentAt = clock.now();
       let response;
       try {
-        response = await calls.acquire(request, { timeoutMs: MAX_ACTIVITY_WAIT_MS + RESPONSE_MS2, signal });
+        response = await calls.acquire(request, {
+          timeoutMs: MAX_ACTIVITY_WAIT_MS + RESPONSE_MS2,
+          signal
+        });
       } catch (error) {
         this.#failed.push({ sequence: request.sequence, at: clock.now() });
         if (!signal.aborted)
@@ -16148,7 +16196,11 @@ function clientActivityWorker({ runtime, logger, calls, waits, work, holding, re
       const claim = { id: token, hold: "" };
       return {
         renew: (call) => lock.renew(holding, claim, call),
-        shared: sharedRenewals && { kind: lock.kind, renewals: sharedRenewals, item: lock.renewalOf(claim) }
+        shared: sharedRenewals && {
+          kind: lock.kind,
+          renewals: sharedRenewals,
+          item: lock.renewalOf(claim)
+        }
       };
     }),
     runHandler: (traceparent, handler) => inProgramTrace({ traceparent }, () => work.run(handler))
@@ -16229,13 +16281,22 @@ class AttachedCluster extends RemoteCluster {
     const openShortcut = (url) => isObserved ? null : platform.openResultShortcut?.(url, headers) ?? null;
     const process2 = platform.worker || "client";
     const node = () => this;
-    const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), { ...runtime, node, logger });
+    const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
+      ...runtime,
+      node,
+      logger
+    });
     this.attached = new AttachedMember({
       runtime,
       logger,
       work,
       handlers: handlersWithNode(handlers, this, this.parts, steps),
-      activities: clientActivityWorker(this.parts, { activities: steps.offeredActivities(), graceMs: activityGraceMs, process: process2, node }),
+      activities: clientActivityWorker(this.parts, {
+        activities: steps.offeredActivities(),
+        graceMs: activityGraceMs,
+        process: process2,
+        node
+      }),
       process: process2,
       calls: attachmentCallsOf(calls, openShortcut),
       addresses: calls.addresses

@@ -223,8 +223,8 @@ function attachedProcessOf({ process, outbox, stateHandlers }: Attachment): Hand
   const handlers = outbox.openDeliveries().flatMap(({ message, since }): Handler[] => {
     const { key = "", id: messageId = "", data, step } = message.fields;
     if (step === undefined) return [];
-    const { prefix = "", isAlarm, isQueued, alarmName } = step;
-    const cause = { data: isAlarm === true ? null : data, isQueued, alarmName };
+    const { prefix = "", isAlarm, isQueued, alarmName, activityEnd: endedActivity } = step;
+    const cause = { data: isAlarm === true ? null : data, isQueued, alarmName, endedActivity };
     return [{ key, prefix, messageId, cause, since, isAbandoned: message.signal.aborted }];
   });
   return { name: process, capacity: threadLimitOf(stateHandlers), handlers: handlers.toArray() };
@@ -245,7 +245,8 @@ function withThreads({ name, capacity, handlers }: HandlerProcess): PlacedHandle
   const threadsByKind = new Map<string, number>();
   return handlers.map((handler) => {
     const { key, prefix, cause, isAbandoned } = handler;
-    const kind = `${stepKindOf(cause)} ${prefix}`;
+    // Clients count the end of an activity as a queued call.
+    const kind = `${stepKindOf({ ...cause, endedActivity: undefined })} ${prefix}`;
     const threads = threadsByKind.get(kind) ?? 0;
     const isFree = hasFreeThread(capacity, keys.size, threads);
     const hasThread = isAbandoned || (isFree && !keys.has(key));

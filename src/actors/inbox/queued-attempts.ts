@@ -18,7 +18,7 @@ import {
 } from "../alarms/attempts/attempt-runner.ts";
 import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
 import { namedAlarmTimesOf } from "../alarms/key-alarms.ts";
-import { declaredAlarmsOf, keyChangeOf, stateForStep } from "../steps/key-change.ts";
+import { stateForStep, stepChangeOf } from "../steps/key-change.ts";
 import {
   directWriteError,
   keyMovedError,
@@ -242,7 +242,16 @@ export class QueuedAttempts {
       (error: unknown) => {
         // These errors mean that the database refuses the handler's result, and would do so again. Count the attempt as
         // failed, or the handler would repeat its work for ever.
-        if (!HedgerowError.is(error, "invalid_argument", "too_large", "store_failed")) throw error;
+        if (
+          !HedgerowError.is(
+            error,
+            "handler_failed",
+            "invalid_argument",
+            "too_large",
+            "store_failed",
+          )
+        )
+          throw error;
         return this.#useAttempt(row, error.message);
       },
     );
@@ -297,14 +306,7 @@ export class QueuedAttempts {
         namedAlarmTimes: namedAlarmTimesOf(stored),
         timeMs: Math.floor(now),
       }),
-      (outcome, now) =>
-        keyChangeOf(
-          key,
-          stored,
-          outcome,
-          now,
-          declaredAlarmsOf(this.options.runner, prefix, outcome),
-        ),
+      (outcome, now) => stepChangeOf(this.options.runner, { prefix, key, stored }, outcome, now),
     );
   }
 

@@ -14,6 +14,12 @@ import type { StepDurations } from "./step-durations.ts";
 
 /** Milliseconds after which an interrupted call counts under its method. A service refuses an unknown method at once. */
 const ACCEPTED_MS = 1_000;
+const SPAN_NAMES = {
+  call: "step",
+  queued_call: "step",
+  alarm: "alarm",
+  activity_end: "activity_end",
+} as const;
 
 type StepContext = Parameters<StepRunner["run"]>[1];
 
@@ -44,7 +50,7 @@ export class HandlerCalls {
   }
 
   /**
-   * Throws like `StepRunner.run`. An alarm or a queued call always gets a span, and a message only if it is part of a
+   * Throws like `StepRunner.run`. An attempt always gets a span, and a message only if it is part of a
    * trace. The span has the key's prefix in its name, as in `alarm subs/ charge` or `step subs/ start`.
    */
   run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
@@ -53,7 +59,7 @@ export class HandlerCalls {
     const isMessage = stepKindOf(request) === "call";
     if (traceCall === undefined || (isMessage && currentTraceId() === undefined))
       return this.#run(request, context, name);
-    const span = `${request.data === null ? "alarm" : "step"} ${request.prefix}${name && ` ${name}`}`;
+    const span = `${SPAN_NAMES[stepKindOf(request)]} ${request.prefix}${name && ` ${name}`}`;
     const run = async () => {
       const isSampled = currentTraceId() !== undefined;
       const traceparent = isSampled ? currentTraceHeaders()?.traceparent : undefined;
@@ -71,10 +77,10 @@ export class HandlerCalls {
       return outcome;
     } catch (thrown) {
       if (isUncalled(thrown)) throw thrown;
-      // Only a declared alarm fires, so no caller chooses its name.
-      const isAlarm = stepKindOf(request) === "alarm";
+      // Only a declared alarm or activity gets a step, so no caller chooses its name.
+      const isDeclared = request.data === null || request.endedActivity !== undefined;
       const ranMs = this.options.clock.now() - call.since;
-      this.#observe(call, name, isAlarm || !mayLackMethod(thrown, ranMs));
+      this.#observe(call, name, isDeclared || !mayLackMethod(thrown, ranMs));
       throw thrown;
     } finally {
       this.#open.delete(call);

@@ -3,12 +3,18 @@
 import type { AlarmChange, AlarmPolicies, StepOutcome, StepRunner } from "../../api/step-runner.ts";
 import { HedgerowError } from "../../errors.ts";
 import { exceeds } from "../../limits.ts";
+import { invalidStepError } from "../../owners/step-errors.ts";
 import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { isDeepAlready, isTooDeep, TOO_DEEP } from "../../portable/values/json-depth.ts";
 import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
 import { MAX_ALARM_DELAY_MS } from "../../portable/actors/step-calls.ts";
 import { OMITTED_VALUE } from "../../store/small-values.ts";
 import { isMarkerName } from "../activities/activity-marker.ts";
+import {
+  activityChangeOf,
+  activityProblemOf,
+  type ActivityStep,
+} from "../activities/owner/activity-change.ts";
 import { causeOf, type NamedAlarms, type StoredAlarm } from "../alarms/stored-alarm.ts";
 import type { KeyChange, StoredKey } from "./stored-keys.ts";
 
@@ -34,10 +40,7 @@ export function keyChangeOf(
   declared?: AlarmPolicies,
 ): KeyChange | null {
   const problem = problemOf(outcome, stored, now) ?? namedProblemOf(outcome, stored, now, declared);
-  if (problem !== null) {
-    const message = `the step of ${JSON.stringify(key)} has stored nothing, since it ${problem}`;
-    throw new HedgerowError("handler_failed", message);
-  }
+  if (problem !== null) throw invalidStepError(key, problem);
   const newState = outcome.delete ? null : outcome.state;
   const state = newState === stored.state.value ? undefined : newState;
   const alarm = alarmAfter(
@@ -51,13 +54,23 @@ export function keyChangeOf(
   return isSame ? null : { state, alarm, named };
 }
 
-/** The named alarms of the handler that has given this outcome. */
-export function declaredAlarmsOf(
+/** Like `keyChangeOf`, with the step's activities, and by the declarations of the handler that has given the outcome. */
+export function stepChangeOf(
   runner: StepRunner,
-  prefix: string,
-  { declared }: StepOutcome,
-): AlarmPolicies | undefined {
-  return declared === undefined ? runner.namedAlarms?.(prefix) : declared.namedAlarms;
+  step: ActivityStep & { readonly stored: StoredKey },
+  outcome: StepOutcome,
+  now: number,
+): KeyChange | null {
+  const { prefix, key, stored } = step;
+  const declared = outcome.declared ?? {
+    namedAlarms: runner.namedAlarms?.(prefix),
+    activities: runner.activities?.(prefix),
+  };
+  const change = keyChangeOf(key, stored, outcome, now, declared.namedAlarms);
+  const problem = activityProblemOf(step, outcome, declared.activities);
+  if (problem !== null) throw invalidStepError(key, problem);
+  const activities = activityChangeOf(step, outcome, now);
+  return activities === undefined ? change : { ...change, activities };
 }
 
 const CANCELLATION: AlarmChange = { cancelAlarm: true };

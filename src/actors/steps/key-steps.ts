@@ -1,4 +1,5 @@
 import type { StepRunner } from "../../api/step-runner.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { Log } from "../../keys/log.ts";
 import { missingPrefixesText } from "../../keys/state-prefixes/missing-prefixes.ts";
@@ -15,6 +16,7 @@ import { MAX_STATE_BYTES } from "../../portable/values/state-json.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { InboxStore } from "../../store/inbox-ports.ts";
 import type { RestoreHold } from "../../store/restore-hold.ts";
+import { ActivityEnds, type EndResult } from "../activities/owner/activity-ends.ts";
 import type { ActivityName } from "../activities/stored-activity.ts";
 import { OwnedActors } from "../admin/owned-actors.ts";
 import { AlarmAttempts, type RingResult } from "../alarms/attempts/alarm-attempts.ts";
@@ -31,7 +33,7 @@ import { StateVersions } from "./state-versions.ts";
 import { noStateHandlerError } from "../../owners/step-errors.ts";
 import type { StepMetrics } from "./step-metrics.ts";
 import { MAX_STATE_KEY_BYTES } from "../alarms/stored-alarm.ts";
-import { StoredKeys } from "./stored-keys.ts";
+import { LAST_COMMITS_MS, StoredKeys } from "./stored-keys.ts";
 
 export type { RingResult } from "../alarms/attempts/alarm-attempts.ts";
 
@@ -76,7 +78,7 @@ export interface RingOptions {
 /**
  * Runs the steps of the keys that this node owns.
  *
- * `MessageSteps`, `AlarmAttempts` and `QueuedAttempts` each run one kind of step. `StoredKeys` loads and commits for
+ * `MessageSteps`, `AlarmAttempts`, `QueuedAttempts` and `ActivityEnds` each run one kind of step. `StoredKeys` loads and commits for
  * all, and the `StepRunner` calls the user's handler.
  */
 export class KeySteps {
@@ -88,6 +90,9 @@ export class KeySteps {
   readonly #keys: StoredKeys;
   readonly #messages: MessageSteps;
   readonly #alarms: AlarmAttempts;
+  readonly #activityEnds: ActivityEnds;
+  /** The calls of `endActivity` that have their key's turn. */
+  readonly #endings = new CallGate();
   readonly #slots: AlarmSlots;
   readonly #warner: RateLimitedWarner;
   /** The calls of `ring` that are in progress, by key. */
@@ -98,6 +103,7 @@ export class KeySteps {
     const { clock } = runtime;
     this.#keys = new StoredKeys({
       clock,
+      random: runtime.random,
       log,
       protections,
       maxCacheBytes: () => owners.messages.memory.limitOf("cache"),
@@ -133,6 +139,7 @@ export class KeySteps {
     this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ ...shared, attempts: this.#alarms });
     this.#messages = new MessageSteps({ ...shared, dueAlarms });
+    this.#activityEnds = new ActivityEnds({ ...shared, dueAlarms, slots: this.#slots });
     const { inbox } = options;
     this.queuedAttempts =
       inbox &&
@@ -191,15 +198,33 @@ export class KeySteps {
    * stored. Throws `moved` if this node does not own the key, and the errors of the store.
    */
   async endActivity(
-    _name: ActivityName,
-    _options: { readonly isFresh: boolean },
+    { key, id }: ActivityName,
+    { isFresh }: { readonly isFresh: boolean },
   ): Promise<"ended" | "waits"> {
-    return "waits";
+    const { runtime, log, owners, restoreHold, shutdown } = this.options;
+    const prefix = log.statePrefixes.prefixOf(key) ?? (await this.#readPrefixOf(key));
+    if (prefix === null || restoreHold.isHeld || owners.messages.memory.isBackedUp(prefix))
+      return "waits";
+    let result: EndResult;
+    try {
+      const turn = await owners.messages.takeTurn(key, "endActivity", TURN_TIMEOUT_MS);
+      result = await this.#endings
+        .run(() => this.#activityEnds.end(turn, { prefix, id, isFresh }))
+        .finally(turn.release);
+    } catch (error) {
+      // A handler keeps the key's turn, or the node lacks memory.
+      if (HedgerowError.is(error, "timeout", "handler_failed", "overloaded")) return "waits";
+      throw error;
+    }
+    if (result !== "taken-back") return result;
+    await sleep(runtime.clock, TAKEN_BACK_PAUSE_MS, shutdown);
+    return "ended";
   }
 
-  /** Whether the service declares named alarms for this prefix. */
+  /** Whether the service declares named alarms for this prefix, or activities, whose marker shares their row. */
   hasNamedAlarms(prefix: string): boolean {
-    return this.options.runner?.namedAlarms?.(prefix) !== undefined;
+    const { runner } = this.options;
+    return (runner?.namedAlarms?.(prefix) ?? runner?.activities?.(prefix)) !== undefined;
   }
 
   /** Number of the processes that take the prefix's steps now. */
@@ -222,9 +247,13 @@ export class KeySteps {
     return this.#slots.explainWait(key);
   }
 
-  /** Resolves when no commit of a step and no attempt of a queued call is in progress, or after 2 s. */
+  /** Resolves when no commit of a step and no attempt of a queued call or an activity's end is in progress, or after 2 s. */
   async stepsEnded(): Promise<void> {
-    await Promise.all([this.#keys.commitsEnded(), this.queuedAttempts?.runsEnded()]);
+    await Promise.all([
+      this.#keys.commitsEnded(),
+      this.queuedAttempts?.runsEnded(),
+      this.#endings.drained(this.options.runtime.clock, LAST_COMMITS_MS),
+    ]);
   }
 
   readonly #handle = async (message: StepMessage): Promise<Uint8Array> => {

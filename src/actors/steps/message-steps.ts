@@ -7,11 +7,12 @@ import { handlerFailedError } from "../../messaging/handler-runner.ts";
 import type { StepMessage } from "../../owners/key-messages.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { SMALL_VALUE_BYTES } from "../../store/small-values.ts";
+import { storedLengthOf } from "../activities/owner/activity-change.ts";
 import { RecordedCall, type Verdict } from "./call-records.ts";
 import type { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
 import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
 import { alarmOf, namedAlarmTimesOf, PLAIN_ALARM } from "../alarms/key-alarms.ts";
-import { declaredAlarmsOf, keyChangeOf, stateForStep } from "./key-change.ts";
+import { stateForStep, stepChangeOf } from "./key-change.ts";
 import type { StateVersions } from "./state-versions.ts";
 import {
   directWriteError,
@@ -139,16 +140,10 @@ export class MessageSteps {
       end = isCurrent ? "rejected" : "discarded";
     } else {
       checkBytes("reply", outcome.reply, maxReplyBytes);
-      const refusal = message.memory.countResult(outcome.reply.length, outcome.state?.length ?? 0);
+      const refusal = message.memory.countResult(outcome.reply.length, storedLengthOf(outcome));
       if (refusal !== null) throw refusal;
       const now = clock.wallMicros() / 1e3;
-      const own = keyChangeOf(
-        context.key,
-        stored,
-        outcome,
-        now,
-        declaredAlarmsOf(runner, prefix, outcome),
-      );
+      const own = stepChangeOf(runner, { prefix, key: context.key, stored }, outcome, now);
       const change = record === undefined ? own : { ...own, call: record };
       versions.checkNewState(prefix, context.key, outcome);
       enterStage(change === null ? "read" : "commit");

@@ -43,7 +43,13 @@ export class StepDurations {
 }
 
 function noDurations(): PrefixDurations {
-  return { call: new Map(), alarm: new Map(), queued_call: new Map(), named: 0 };
+  return {
+    call: new Map(),
+    alarm: new Map(),
+    queued_call: new Map(),
+    activity_end: new Map(),
+    named: 0,
+  };
 }
 
 function newHistogram(): Histogram {

@@ -25,6 +25,8 @@ export class StepMetrics {
     unknown: 0,
   };
   readonly alarms = { stored: 0, failed: 0, discarded: 0, unknown: 0 };
+  /** The steps of `done` and `failed`. */
+  readonly activityEnds = { stored: 0, failed: 0, discarded: 0, unknown: 0 };
   /**
    * How the attempts of queued calls have ended. `postponed` has used none of the call's allowed attempts. A
    * `stopped` call gets no more attempts, and also counts as `failed` or `crashed`.
@@ -51,13 +53,16 @@ export class StepMetrics {
   repeatedCalls = 0;
 
   families(): Family[] {
-    const steps = Object.entries({ message: this.messages, alarm: this.alarms }).flatMap(
-      ([kind, counts]) =>
-        by("outcome", counts).map(({ labels, value }) => ({ labels: { kind, ...labels }, value })),
+    const steps = Object.entries({
+      message: this.messages,
+      alarm: this.alarms,
+      activity_end: this.activityEnds,
+    }).flatMap(([kind, counts]) =>
+      by("outcome", counts).map(({ labels, value }) => ({ labels: { kind, ...labels }, value })),
     );
     return metrics`
       counter hedgerow_steps_total ${steps}
-        Steps of actors at this node, for a message or an alarm: stored, unchanged, rejected, failed, discarded or unknown.
+        Steps of actors at this node, for a message, an alarm or an activity's end: stored, unchanged, rejected, failed, discarded or unknown.
       histogram hedgerow_step_duration_seconds ${this.durations.samples()}
         Time of handlers by method or alarm, with the wait for a worker.
       counter hedgerow_repeated_calls_total ${this.repeatedCalls}

@@ -9,7 +9,9 @@ import type { Log } from "../../keys/log.ts";
 import { OMITS_LARGE_VALUE } from "../../keys/read/page.ts";
 import type { TurnMemory } from "../../owners/turn-memory.ts";
 import { OMITTED_VALUE } from "../../store/small-values.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Clock, Random } from "../../runtime/runtime.ts";
+import type { ActivityChange } from "../activities/owner/activity-change.ts";
+import { ActivityCommit } from "../activities/owner/activity-commit.ts";
 import type { CallRecord } from "./call-records.ts";
 import { StateCache } from "./state-cache.ts";
 import { directWriteError, keyMovedError } from "../../owners/step-errors.ts";
@@ -38,6 +40,11 @@ const NEWEST_VERSION = 1;
 /** Estimated memory of one named alarm in the cache, in characters, without its error text. */
 const NAMED_ALARM_CHARACTERS = 100;
 const NO_ROW: Row<never> = { value: null, version: "", timestamp: 0 };
+const ROW_NAMES = [
+  ["state", ""],
+  ["alarm", ALARM_ROWS],
+  ["named", NAMED_ALARM_ROWS],
+] as const;
 
 /** The newest version of a state or of an alarm. */
 interface Row<Value> {
@@ -57,7 +64,7 @@ export interface KeyRows {
   /** In a step's rows, `OMITTED_VALUE` stands for a state above 64 KiB. */
   readonly state: Row<string>;
   readonly alarm: Row<StoredAlarm>;
-  /** undefined: not read, since the key's handler declares no named alarms. */
+  /** undefined: not read, since the key's handler declares neither named alarms nor activities. */
   readonly named?: Row<NamedAlarms> | undefined;
 }
 
@@ -80,6 +87,8 @@ export interface KeyChange {
   readonly alarm?: StoredAlarm | null | undefined;
   readonly named?: NamedAlarms | null | undefined;
   readonly call?: CallRecord | undefined;
+  /** The commit derives the marker in `named` from this. */
+  readonly activities?: ActivityChange | undefined;
   /** Id of a queued call that the commit deletes from the queue. The commit fails if the call no longer waits there. */
   readonly queuedCall?: string | undefined;
 }
@@ -89,6 +98,7 @@ type CheckedRows = "both" | "alarm";
 
 export interface StoredKeysOptions {
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Pick<Log, "reader" | "writer">;
   /**
    * False only in negative controls, which are tests that must fail without the safety checks. Commits then have no
@@ -136,10 +146,10 @@ export class StoredKeys {
 
   /**
    * Reads the key's rows. If the key has alarms but no state, deletes the alarms. Throws the errors of `commit` and of
-   * `TurnMemory.reserve`.
+   * `TurnMemory.reserve`. `withNames` reads the named alarms even if the key's handler declares none.
    */
-  async load(owned: OwnedKey, memory: TurnMemory): Promise<StoredKey> {
-    const stored = await this.#read(owned, memory);
+  async load(owned: OwnedKey, memory: TurnMemory, { withNames = false } = {}): Promise<StoredKey> {
+    const stored = await this.#read(owned, memory, withNames);
     memory.countRows(charactersOf(stored));
     if (stored.state.value !== null || !(stored.alarm.value || stored.named?.value)) return stored;
     const withoutAlarms = await this.commit(owned, stored, {
@@ -155,8 +165,31 @@ export class StoredKeys {
    * fence keep the row unchanged until the commit.
    */
   async readCall(owned: OwnedKey, row: string, memory: TurnMemory): Promise<string | null> {
+    return (await this.readRow(owned, row, memory))?.value ?? null;
+  }
+
+  /** Reads a further row of the key, such as an activity; null if there is none. Throws like `load`. */
+  async readRow(owned: OwnedKey, row: string, memory: TurnMemory): Promise<LogEntry | null> {
     const [entry] = await this.#readRows(owned, [row], memory);
-    return entry === undefined || entry.deleted ? null : entry.value;
+    return entry === undefined || entry.deleted ? null : entry;
+  }
+
+  /** Replaces such a row if it still has `version`. Returns its new version, or null. Throws like `commit`. */
+  async putRow(
+    owned: OwnedKey,
+    { key, value, version }: { key: string; value: string; version: string },
+  ): Promise<string | null> {
+    const leave = this.#commits.enter();
+    try {
+      const options = { ifVersion: version, fence: this.fenceOf(owned) };
+      return (await this.options.log.writer.put(key, value, options)).version;
+    } catch (error) {
+      if (HedgerowError.is(error, "conflict")) return null;
+      this.forget(owned.key);
+      throw this.#onCommitFailed(owned, HedgerowError.from(error));
+    } finally {
+      leave();
+    }
   }
 
   /**
@@ -165,7 +198,7 @@ export class StoredKeys {
    */
   async isCurrentAfter(owned: OwnedKey, stored: StoredKey, time: number): Promise<boolean> {
     if (stored.checkedAt > time || !this.options.protections) return true;
-    const newest = await this.#read(owned, null);
+    const newest = await this.#read(owned, null, stored.named !== undefined);
     const isSame =
       isSameRow(stored.state, newest.state) &&
       isSameRow(stored.alarm, newest.alarm) &&
@@ -181,13 +214,17 @@ export class StoredKeys {
   async commit(
     owned: OwnedKey,
     stored: StoredKey,
-    change: KeyChange,
+    given: KeyChange,
     checked: CheckedRows = "both",
   ): Promise<StoredKey | null> {
-    const checkedAt = this.options.clock.now();
+    const { clock, random } = this.options;
+    const checkedAt = clock.now();
+    const activities =
+      given.activities && new ActivityCommit(owned.key, stored, given.activities, random);
+    const change = activities ? { ...given, named: activities.namedAlarmsAfter(given) } : given;
     const leave = this.#commits.enter();
     try {
-      const written = await this.#transact(owned, stored, change, checked);
+      const written = await this.#transact(owned, stored, change, checked, activities);
       const state = rowAfter(stored.state, change.state, written);
       const alarm = rowAfter(stored.alarm, change.alarm, written);
       const named = stored.named && rowAfter(stored.named, change.named, written);
@@ -249,11 +286,11 @@ export class StoredKeys {
    * Reads the state and the alarms, and caches them. PostgreSQL's adapter joins the reads into one statement. In
    * other stores a direct write may fall between them, but no step can, since the caller has the key's turn.
    */
-  async #read(owned: OwnedKey, memory: TurnMemory | null): Promise<StoredKey> {
+  async #read(owned: OwnedKey, memory: TurnMemory | null, withNames = false): Promise<StoredKey> {
     const { clock, hasNamedAlarms } = this.options;
     const { key, token } = owned;
     const checkedAt = clock.now();
-    const hasNames = hasNamedAlarms(key);
+    const hasNames = withNames || hasNamedAlarms(key);
     const rows = [key, ALARM_ROWS + key, ...(hasNames ? [NAMED_ALARM_ROWS + key] : [])];
     try {
       const [state, alarm, named] = await this.#readRows(owned, rows, memory);
@@ -303,30 +340,40 @@ export class StoredKeys {
     stored: StoredKey,
     change: KeyChange,
     checked: CheckedRows,
+    activities: ActivityCommit | undefined,
   ): Promise<PutResult> {
     const { key } = owned;
+    if (activities) await activities.readCanceled((rows) => this.#readRows(owned, rows, null));
     const transaction = transactionOf(key, change, this.conditionsOf(key, stored, checked));
     try {
-      return await this.options.log.writer.transact(
-        transaction,
+      return await this.options.log.writer.transactStep(
+        activities?.addTo(transaction) ?? transaction,
         { fence: this.fenceOf(owned) },
         change.queuedCall,
       );
     } catch (error) {
+      if (activities?.mayRepeatAfter(error))
+        return await this.#transact(owned, stored, change, checked, activities);
       // The conflict may only mean that the leader has erased an old tombstone whose version the commit required. The
       // row is still absent, as the step saw it, so the commit is retried without running the step again.
       if (!HedgerowError.is(error, "conflict") || error.current !== "") throw error;
-      const alarms = error.key === NAMED_ALARM_ROWS + key ? "named" : "alarm";
-      const name = error.key === key ? "state" : alarms;
-      const { value, version } = stored[name] ?? NO_ROW;
-      if (value !== null || version === "") throw error;
-      return await this.#transact(owned, { ...stored, [name]: NO_ROW }, change, checked);
+      const name = ROW_NAMES.find(([, root]) => error.key === root + key)?.[0];
+      const { value, version } = (name && stored[name]) ?? NO_ROW;
+      if (name === undefined || value !== null || version === "") throw error;
+      return await this.#transact(
+        owned,
+        { ...stored, [name]: NO_ROW },
+        change,
+        checked,
+        activities,
+      );
     }
   }
 
   /** Returns the error for the step's caller. */
   #onCommitFailed(owned: OwnedKey, error: HedgerowError): HedgerowError {
     if (error.code === "fenced" || error.code === "stopped") return keyMovedError(owned.key);
+    if (error.code === "handler_failed" || error.code === "moved") return error;
     const step = `the step of ${JSON.stringify(owned.key)}`;
     if (!isOutcomeUnknown(error) && error.code !== "internal")
       return notStoredError(`${step} has stored nothing`, error);

@@ -78,7 +78,13 @@ export class HomeForwarder {
     try {
       const options = { signal, timeoutMs: leaseMs / 2 };
       yield* decodeResponses(
-        await peers.stream(home, WORKER_STREAM, { watch, scope, node }, [], options),
+        await peers.stream(
+          home,
+          WORKER_STREAM,
+          { watch, scope, node, passesActivities: true },
+          [],
+          options,
+        ),
       );
     } catch (error) {
       if (!signal.aborted) throw this.#errorOf(home, error);

@@ -1,4 +1,10 @@
-import type { AlarmPolicies, AlarmPolicy, StepRequest } from "../../api/step-runner.ts";
+import type {
+  ActivityHandlers,
+  AlarmPolicies,
+  AlarmPolicy,
+  DeclaredActivities,
+  StepRequest,
+} from "../../api/step-runner.ts";
 import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 import { parseJsonObject } from "../../portable/values/faithful-json.ts";
 import { CALL_LEVELS, isTooDeep } from "../../portable/values/json-depth.ts";
@@ -24,6 +30,8 @@ export class PrefixWorkers {
   readonly alarmTimeoutMs: number | null;
   /** The names that any worker declares, each with the policy of the newest version. */
   readonly namedAlarms: AlarmPolicies | undefined;
+  /** The activities that any worker declares, each with the steps that any has. */
+  readonly activities: DeclaredActivities | undefined;
   /** The sums of the workers' limits. */
   readonly maxAttempts: number;
   readonly maxThreads: number;
@@ -56,6 +64,7 @@ export class PrefixWorkers {
     this.alarmTimeoutMs = hasWorkers && timeoutsMs.length > 0 ? Math.max(...timeoutsMs) : null;
     const policies = this.#known.flatMap((each) => [...(each.namedAlarms(prefix) ?? [])]);
     this.namedAlarms = policies.length === 0 ? undefined : new Map<string, AlarmPolicy>(policies);
+    this.activities = mergedActivities(known.map((each) => each.activities(prefix)));
     const methodLists = known
       .map((each) => each.methods(prefix))
       .filter((names) => names !== undefined);
@@ -63,11 +72,12 @@ export class PrefixWorkers {
   }
 
   /** The groups that can run the step. A group without the called method fits only if no worker has that method. */
-  fitting({ state, data, alarmName }: StepRequest): readonly WorkerGroup[] {
+  fitting({ state, data, alarmName, endedActivity: ended }: StepRequest): readonly WorkerGroup[] {
     const { prefix } = this;
     const stored = versionOfState(state);
     const canRun = (handlers: ProcessStateHandlers) => {
       if ((handlers.versionOf(prefix) ?? 0) < stored) return false;
+      if (ended) return handlers.endsActivity(prefix, ended.name, ended.failure === undefined);
       if (data !== null) return true;
       if (alarmName === undefined) return handlers.alarmTimeoutMs(prefix) !== null;
       return handlers.namedAlarms(prefix)?.has(alarmName) === true;
@@ -80,6 +90,17 @@ export class PrefixWorkers {
       ({ handlers }) => canRun(handlers) && (!needsMethod || hasMethod(handlers)),
     );
   }
+}
+
+function mergedActivities(
+  all: readonly (DeclaredActivities | undefined)[],
+): DeclaredActivities | undefined {
+  const merged = new Map<string, ActivityHandlers>();
+  for (const [name, own] of all.flatMap((each) => [...(each ?? [])])) {
+    const { hasDone, hasFailed } = merged.get(name) ?? own;
+    merged.set(name, { hasDone: hasDone || own.hasDone, hasFailed: hasFailed || own.hasFailed });
+  }
+  return merged.size === 0 ? undefined : merged;
 }
 
 /** The field `method` of a call. Every worker refuses a call that is too deep, so parsing it would only cost time. */

@@ -6,7 +6,12 @@ import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 import { outcomeOfChange } from "../../attach/step-relay.ts";
 import { HedgerowError, Rejected, rejectedError } from "../../errors.ts";
 import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
-import { crashError, LoneCrashError, WorkerCrashError } from "../../owners/step-errors.ts";
+import {
+  attemptKindOf,
+  crashError,
+  LoneCrashError,
+  WorkerCrashError,
+} from "../../owners/step-errors.ts";
 import type { StepResult } from "./step-call.ts";
 
 const NO_REPLY = new Uint8Array();
@@ -14,13 +19,17 @@ const NO_REPLY = new Uint8Array();
 /** Returns the outcome of a step that a worker with these `handlers` may have begun, or throws the error for its end. */
 export function stepOutcomeOf(
   { end, reply = NO_REPLY, change, rejection, failure = "", process: worker = "" }: StepResult,
-  { prefix, data, attempt }: StepRequest,
+  { prefix, data, attempt, endedActivity }: StepRequest,
   owned: OwnedKey,
   handlers: ProcessStateHandlers,
 ): StepOutcome {
   if (!end) {
     const version = handlers.versionOf(prefix) ?? 1;
-    const declared = { version, namedAlarms: handlers.namedAlarms(prefix) };
+    const declared = {
+      version,
+      namedAlarms: handlers.namedAlarms(prefix),
+      activities: handlers.activities(prefix),
+    };
     return Object.assign(outcomeOfChange(reply, change), { declared });
   }
   if (rejection !== undefined) {
@@ -32,7 +41,7 @@ export function stepOutcomeOf(
     const { message } =
       failure === ""
         ? { message: "the worker ended without a reply" }
-        : crashError(failure, data === null ? "alarm" : "queued call");
+        : crashError(failure, attemptKindOf(data === null, endedActivity !== undefined));
     throw end === RunStepEnd.CRASHED
       ? new WorkerCrashError(message, worker)
       : new LoneCrashError(message);

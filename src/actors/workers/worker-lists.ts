@@ -50,6 +50,7 @@ export class OwnWorkerList {
       number,
       handlers: since > revision ? [...handlers] : [],
       ids: [...group.ids],
+      passesActivities: true,
     }));
   }
 }
@@ -66,10 +67,16 @@ export function readWorkerList(
     const group = each.number === 0 ? undefined : known.get(each.number);
     groups.set(
       each.number || -1 - index,
-      group ? withIds(group, each.ids) : workerGroupOf(home, each),
+      group ? withIds(group, each.ids) : workerGroupOf(home, usablePartOf(each)),
     );
   }
   return groups;
+}
+
+/** A home of 0.11.0 may list activities as unknown fields, and would deliver their ends as empty messages. */
+function usablePartOf({ handlers, ids, passesActivities }: ListedWorkers): OwnGroup {
+  if (passesActivities) return { handlers, ids };
+  return { handlers: handlers.map((each) => ({ ...each, activities: [] })), ids };
 }
 
 function withIds(group: WorkerGroup, ids: readonly number[]): WorkerGroup {

@@ -268,7 +268,7 @@ export class WorkerServer extends AttachServer {
 
   /** The stream also ends when the node that passes it on is out of reach, so the worker opens another. */
   async *#watchForwarded(
-    { watch, scope, node }: ForwardWorkerStream,
+    { watch, scope, node, passesActivities }: ForwardWorkerStream,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
     if (watch === undefined) throw usageError("a worker's stream has no request: give one");
@@ -276,7 +276,9 @@ export class WorkerServer extends AttachServer {
     if (streamNode === undefined) throw unreachedStreamNodeError(node);
     const joint = anySignal(signal, streamNode.lost);
     try {
-      yield* encodeResponses(this.#watchHere(watch, joint.signal, scope, streamNode));
+      yield* encodeResponses(
+        this.#watchHere(watch, joint.signal, scope, streamNode, passesActivities),
+      );
     } finally {
       joint.leave();
     }
@@ -287,11 +289,13 @@ export class WorkerServer extends AttachServer {
     signal: AbortSignal,
     scope: WorkerScope | undefined,
     streamNode: ReachedNode | null,
+    takesActivityEnds = true,
   ): AsyncIterable<OutboxResponse> {
     this.checkScope(request.attachment, scope);
     const responses = super.watch(request, signal);
     const worker = this.home.workerOf(this.attachments.get(request.attachment)) as Worker;
     worker.streamNode = streamNode;
+    worker.takesActivityEnds = takesActivityEnds;
     this.directory.publishSoon();
     onAbort(signal, () => this.directory.publishSoon());
     return responses;

@@ -1,6 +1,12 @@
 import type { MessageContext } from "../../api/messages.ts";
 import type { OwnedKey } from "../../api/owners.ts";
-import type { AlarmPolicies, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import type {
+  AlarmPolicies,
+  DeclaredActivities,
+  StepOutcome,
+  StepRequest,
+  StepRunner,
+} from "../../api/step-runner.ts";
 import { MAX_WAIT_SHARE } from "../../attach/process-waiters.ts";
 import { stepInputOf } from "../../attach/step-relay.ts";
 import { HedgerowError } from "../../errors.ts";
@@ -95,6 +101,10 @@ export class WorkerSteps implements StepRunner {
     return this.options.directory.workersOf(prefix).namedAlarms;
   }
 
+  activities(prefix: string): DeclaredActivities | undefined {
+    return this.options.directory.workersOf(prefix).activities;
+  }
+
   maxConcurrentAlarms(prefix: string): number {
     const { limits, directory, slowStart } = this.options;
     const part = limits.partOf(directory.workersOf(prefix).maxAttempts) ?? Infinity;
@@ -155,7 +165,7 @@ export class WorkerSteps implements StepRunner {
     if (worker === null) return await this.#awaitWorkers(step);
     const { handlers, home } = worker.group;
     // The step was loaded before this worker came, and so without the key's named alarms.
-    if (request.namedAlarmTimes === undefined && handlers.namedAlarms(request.prefix) !== undefined)
+    if (request.namedAlarmTimes === undefined && handlers.needsNamedAlarms(request.prefix))
       throw new HedgerowError("moved", "sendToOwner: another worker has got the key: try again");
 
     const share = { home, prefix: request.prefix, depth: currentDepth() };
@@ -205,6 +215,7 @@ export class WorkerSteps implements StepRunner {
       traceparent,
       tracestate,
       ownerToken: NO_FENCE,
+      storesActivities: true,
       step: stepInputOf(waitedMs > 0 ? { ...request, timeMs } : request),
       timeoutMs: context.timeoutMs - (attempt === undefined ? waitedMs : 0),
       asAttempt: attempt && {

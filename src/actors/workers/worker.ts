@@ -5,7 +5,11 @@ import { failureText, type HandlerFailures } from "../../attach/handler-failures
 import { CLOSING_MS, MAX_ABANDONED_BYTES } from "../../attach/message-relay.ts";
 import type { DeliveryOutcome } from "../../attach/outbox.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
-import { DeliveryKind, type RenewAttachmentRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  DeliveryKind,
+  type RenewAttachmentRequest,
+  type StepChange,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
 import { withOnlyKeysOf } from "../../owners/callers.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -16,6 +20,11 @@ import { WorkerSlots } from "./worker-slots.ts";
 import type { WorkerTiming } from "./worker-timing.ts";
 
 export const SKIPPED: StepResult = { end: RunStepEnd.SKIPPED };
+const OLD_OWNER: StepResult = {
+  end: RunStepEnd.FAILED,
+  failure:
+    "the step starts or cancels an activity, and has stored nothing, since its key's owner runs 0.11.0: update all nodes",
+};
 /** Maximum milliseconds for which the failure of an interrupted handler waits for the renewal that shows the cause. */
 const INTERRUPTED_MS = 1_000;
 /** Share of the lease after which a worker without a stream loses its grant, since only the stream cancels the steps of a client of 0.11.0. */
@@ -64,6 +73,8 @@ export class Worker {
   phase: "serving" | "draining" | "withdrawn" = "serving";
   /** The node that passes on its newest stream; null if that stream has reached the home directly. */
   streamNode: ReachedNode | null = null;
+  /** False while a node of 0.11.0 passes on that stream, and would make an empty message of an activity's end. */
+  takesActivityEnds = true;
   /** The numbers of its steps without a result, and of the attempts among them. */
   readonly open = { steps: 0, attempts: 0 };
   /** The number of steps that had no result when the attachment ended; null while it is live. */
@@ -183,6 +194,7 @@ export class Worker {
     const isFull = outbox.abandonedBytes(DeliveryKind.KEY) >= MAX_ABANDONED_BYTES;
     if (token === null || !this.takesSteps || isFull || !this.isGrantWithinLease(call))
       return SKIPPED;
+    if (call.step.activityEnd !== undefined && !this.takesActivityEnds) return SKIPPED;
     const { key, data, id, attempt, from, callers, traceparent, tracestate, step } = call;
     const fields = {
       kind: DeliveryKind.KEY,
@@ -224,6 +236,7 @@ export class Worker {
     const crash = wasAlone ? RunStepEnd.CRASHED_ALONE : RunStepEnd.CRASHED;
     switch (outcome.case) {
       case "reply":
+        if (!call.storesActivities && hasActivities(outcome.change)) return OLD_OWNER;
         return { reply: outcome.value, ...(outcome.change && { change: outcome.change }) };
       case "rejection":
         return { end: RunStepEnd.REJECTED, rejection: outcome.value };
@@ -291,4 +304,8 @@ export class Worker {
     }
     return { end, failure };
   }
+}
+
+function hasActivities(change: StepChange | undefined): boolean {
+  return Boolean(change?.startedActivities.length || change?.canceledActivities.length);
 }

@@ -8,22 +8,25 @@ const FIRST_METHOD_BYTES = 96;
 const METHOD_NAME = /^[\p{L}\p{N}_$-]{1,64}$/u;
 
 /** What has caused a step. */
-export type StepKind = "call" | "alarm" | "queued_call";
+export type StepKind = "call" | "alarm" | "queued_call" | "activity_end";
 
 export interface StepCause {
   /** The message; null if an alarm fires. */
   readonly data?: Uint8Array | string | null | undefined;
   readonly isQueued?: boolean | undefined;
   readonly alarmName?: string | undefined;
+  readonly endedActivity?: { readonly name?: string } | undefined;
 }
 
-export function stepKindOf({ data, isQueued }: StepCause): StepKind {
+export function stepKindOf({ data, isQueued, endedActivity }: StepCause): StepKind {
+  if (endedActivity !== undefined) return "activity_end";
   if (isQueued === true) return "queued_call";
   return data === null ? "alarm" : "call";
 }
 
-/** The method of a call, or the name of an alarm; empty if there is none. It is never a key or a value. */
-export function stepNameOf({ data, isQueued, alarmName = "" }: StepCause): string {
+/** The method of a call, or the name of an alarm or activity; empty if there is none. It is never a key or a value. */
+export function stepNameOf({ data, isQueued, alarmName = "", endedActivity }: StepCause): string {
+  if (endedActivity !== undefined) return endedActivity.name ?? "";
   if (data === null || data === undefined) return alarmName;
   const head = typeof data === "string" ? data : decodeUtf8(data.subarray(0, FIRST_METHOD_BYTES));
   const first = FIRST_METHOD.exec(head)?.[1];
@@ -36,6 +39,8 @@ export function stepNameOf({ data, isQueued, alarmName = "" }: StepCause): strin
 
 /** The handler of a step in a sentence, such as `the method "charge"`. */
 export function describeStepHandler({ kind, name }: { kind: string; name: string }): string {
+  if (kind === "activity_end")
+    return `the end of ${name === "" ? "an activity" : `the activity ${JSON.stringify(name)}`}`;
   const noun = kind.replace("_", " ");
   if (name === "") return kind === "alarm" ? "the alarm" : `a ${noun}`;
   return `the ${kind === "call" ? "method" : noun} ${JSON.stringify(name)}`;

@@ -234,7 +234,7 @@ test("a key that returns to its owner is loaded again", () => {
 function movesAfterLateCommit(story: StepStory, next: string): number | undefined {
   story.send("move");
   const { writer } = story.owner.core.log;
-  const transact = spyOn(writer, "transact").mockRejectedValueOnce(
+  const transact = spyOn(writer, "transactStep").mockRejectedValueOnce(
     new HedgerowError("timeout", "late"),
   );
   expect(story.errorOf("move")?.code).toBe("outcome_unknown");
@@ -242,7 +242,7 @@ function movesAfterLateCommit(story: StepStory, next: string): number | undefine
   transact.mockRestore();
   const { value, error } = story.outcome(story.start(next));
   expect(value ?? error?.rejection?.text).toBe("1");
-  story.outcome(writer.transact(...(late as Parameters<typeof writer.transact>)));
+  story.outcome(writer.transactStep(...(late as Parameters<typeof writer.transactStep>)));
   return story.game?.moves;
 }
 
@@ -269,7 +269,7 @@ test.each([
   const story = new StepStory();
   story.send("move");
   const error = new HedgerowError(refusal, "the problem: the fix");
-  using _ = spyOn(story.owner.core.log.writer, "transact").mockRejectedValueOnce(error);
+  using _ = spyOn(story.owner.core.log.writer, "transactStep").mockRejectedValueOnce(error);
   const failure = story.errorOf("move");
   expect(failure?.code ?? null).toBe(code);
   if (failure !== null) expect(failure.message).toEndWith("stored nothing: the problem: the fix");
@@ -281,8 +281,8 @@ test("a stop waits for the commit of a step whose sender has left", () => {
   story.send("move");
   const { core } = story.owner;
   const { writer } = core.log;
-  const transact = writer.transact.bind(writer);
-  using _ = spyOn(writer, "transact").mockImplementation((...call) =>
+  const transact = writer.transactStep.bind(writer);
+  using _ = spyOn(writer, "transactStep").mockImplementation((...call) =>
     story.sleep(1_500).then(() => transact(...call)),
   );
   story.outcome(story.start("move", { timeoutMs: 100 }));

@@ -3,20 +3,19 @@
 // A crash ends all running handlers of a process. So after two crashes in a row, the next attempt runs alone: the node
 // holds back its other steps to see whether this alarm is the cause.
 import { errorFields, HedgerowError } from "../../../errors.ts";
-import { storedError } from "../../../runtime/secrets.ts";
 import { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
 import { parseToken } from "../../../lease/row-name.ts";
 import type { RestoreHold } from "../../../store/restore-hold.ts";
 import { AlarmCalls, type StoredAttempt } from "./alarm-calls.ts";
+import { MAX_UNENDED, UNHANDLED_RETRIES } from "./alarm-retries.ts";
 import {
-  afterCrash,
-  isExhausted,
-  MAX_UNENDED,
-  pauseAfter,
-  type RetryPolicy,
-  UNHANDLED_RETRIES,
-} from "./alarm-retries.ts";
+  begunCounts,
+  failedCounts,
+  type FailedEnd,
+  retryTimeOf,
+  stoppedCounts,
+} from "./attempt-counts.ts";
 import type { AlarmSlots } from "./alarm-slots.ts";
 import type { AttemptNames } from "./attempt-names.ts";
 import {
@@ -29,9 +28,9 @@ import {
 import type { AttemptEnd, AttemptRunnerOptions } from "./attempt-runner.ts";
 import type { DecidingAttempts } from "./deciding-attempts.ts";
 import { alarmChangeOf, alarmOf, PLAIN_ALARM } from "../key-alarms.ts";
-import { directWriteError, keyMovedError, unendedMessageOf } from "../../../owners/step-errors.ts";
+import { directWriteError, keyMovedError } from "../../../owners/step-errors.ts";
 import type { StepMetrics } from "../../steps/step-metrics.ts";
-import { causeOf, healthOf, type StoredAlarm } from "../stored-alarm.ts";
+import { healthOf, type StoredAlarm } from "../stored-alarm.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "../../steps/stored-keys.ts";
 
 /** The result of `ring`, which checks a key's alarm and runs it if it is due. */
@@ -225,26 +224,15 @@ export class AlarmAttempts {
     return { [Symbol.dispose]: () => void this.#runningTokens.delete(owned.key) };
   }
 
-  /**
-   * Stores the attempt before it runs, as if it had crashed: with raised counts, and the time of the retry.
-   * `isShared` means that the attempt should run alone but cannot. Another step may then cause a crash, so `unended`,
-   * the count of attempts in a row without a result, is not raised.
-   */
+  /** Stores the attempt before it runs: see `begunCounts`. */
   #storeAttempt(
     turn: OwnTurn,
     stored: StoredKey,
-    { name, before, policy, number, isDeciding }: PlannedAttempt,
+    planned: PlannedAttempt,
     isShared: boolean,
   ): Promise<StoredKey | null> {
-    const { unended = 0, undecided = 0, error } = before;
-    const alarm = {
-      ...causeOf(before),
-      ...(error !== undefined && { error }),
-      at: this.#retryAt(before, afterCrash(policy), number),
-      attempts: number,
-      unended: isShared ? unended : unended + 1,
-      ...(isDeciding && { undecided: undecided + 1 }),
-    };
+    const { name } = planned;
+    const alarm = begunCounts(this.options.runtime, planned, isShared);
     turn.enterStage("commit");
     return this.options.keys.commit(turn.owned, stored, alarmChangeOf(stored, name, alarm));
   }
@@ -269,13 +257,11 @@ export class AlarmAttempts {
     stored: StoredKey,
     { name, before }: DueAlarm,
   ): Promise<RingResult | null> {
-    const { attempts = 0, unended = 0 } = before;
-    const error = unended > 0 ? unendedMessageOf(owned.key, before.error) : (before.error ?? "");
-    const failed = { attempts, error, ...causeOf(before) };
+    const failed = stoppedCounts(owned.key, before);
     if (!(await this.options.keys.commit(owned, stored, alarmChangeOf(stored, name, failed))))
       return null;
     this.#warn(owned.key, name, failed);
-    return { kind: "failed", error };
+    return { kind: "failed", error: failed.error };
   }
 
   /**
@@ -291,7 +277,7 @@ export class AlarmAttempts {
     const fix =
       "declare it again. If you have renamed it, give the old name a handler that sets the new name, since an empty handler drops its work";
     const error = `the service has no alarm of this name: ${fix}`;
-    const at = this.#retryAt(before, UNHANDLED_RETRIES, unhandled);
+    const at = retryTimeOf(this.options.runtime, before, UNHANDLED_RETRIES, unhandled);
     const alarm = { ...before, at, unhandled, error };
     if (!(await this.options.keys.commit(owned, stored, alarmChangeOf(stored, name, alarm))))
       return null;
@@ -331,14 +317,8 @@ export class AlarmAttempts {
   async #record(attempt: StoredAttempt, end: AttemptEnd<KeyChange>): Promise<Recorded> {
     if (end.kind === "returned") return await this.#commit(attempt, end.change);
     if (end.kind === "uncounted") return await this.#takeBack(attempt, end.error);
-    if (end.kind === "failed") return await this.#fail(attempt, end.error, 0);
-    const { unended = 0 } = alarmOf(attempt.stored, attempt.name) ?? {};
-    // The key was lost, perhaps because a handler blocked the process. That counts towards running the next attempts
-    // alone. But it is no crash, so it never reaches `MAX_UNENDED`, which would fail the alarm.
-    if (end.kind === "lost")
-      return await this.#fail(attempt, end.error, Math.min(unended, MAX_UNENDED - 1));
-    this.options.deciding.onUnended();
-    return await this.#fail(attempt, end.error, end.wasAlone ? MAX_UNENDED : unended);
+    if (end.kind === "unended") this.options.deciding.onUnended();
+    return await this.#fail(attempt, end);
   }
 
   async #commit(attempt: StoredAttempt, change: KeyChange): Promise<Recorded> {
@@ -348,11 +328,16 @@ export class AlarmAttempts {
     try {
       committed = await keys.commit(owned, attempt.stored, change);
     } catch (error) {
+      if (HedgerowError.is(error, "handler_failed", "too_large"))
+        return await this.#fail(attempt, { kind: "failed", error: error.message });
       metrics.alarms[HedgerowError.is(error, "outcome_unknown") ? "unknown" : "discarded"]++;
       throw error;
     }
     if (committed === null)
-      return await this.#fail(attempt, directWriteError(owned.key).message, 0);
+      return await this.#fail(attempt, {
+        kind: "failed",
+        error: directWriteError(owned.key).message,
+      });
     metrics.alarms.stored++;
     for (const observer of this.#firedObservers) observer(owned.key, attempt.name);
     return [{ kind: "ran" }, committed];
@@ -362,15 +347,10 @@ export class AlarmAttempts {
    * Stores the attempt's error, unless the alarm was replaced. It does so even if another writer has changed the
    * key's state.
    */
-  async #fail(attempt: StoredAttempt, message: string, unended: number): Promise<Recorded> {
-    const { turn, name, policy, number: attempts, before, stored } = attempt;
-    const error = storedError(message);
-    const pauses = unended > 0 ? afterCrash(policy) : policy;
-    const { undecided } = alarmOf(stored, name) ?? {};
-    const counts = { attempts, ...(unended > 0 && { unended, ...(undecided && { undecided }) }) };
-    const alarm: StoredAlarm = isExhausted(policy, counts)
-      ? { attempts, error, ...causeOf(before) }
-      : { at: this.#retryAt(before, pauses, attempts), ...counts, error, ...causeOf(before) };
+  async #fail(attempt: StoredAttempt, end: FailedEnd): Promise<Recorded> {
+    const { turn, name, stored } = attempt;
+    const alarm = failedCounts(this.options.runtime, attempt, alarmOf(stored, name) ?? {}, end);
+    const { error } = alarm;
     this.options.metrics.alarms.failed++;
     this.#warn(turn.owned.key, name, alarm);
     return [{ kind: "failed", error }, await this.#storeAlarm(attempt, stored, alarm)];
@@ -418,15 +398,6 @@ export class AlarmAttempts {
     if (healthOf(alarm) !== "failed")
       this.#warner.warn("attempt", "an alarm's attempt has failed", fields);
     else this.#warner.warn("alarm", "an alarm has failed: see `hedgerow alarms --failed`", fields);
-  }
-
-  /**
-   * Returns the time of the next attempt in milliseconds since the epoch. It is never before the alarm's own time,
-   * even if the clock was set back.
-   */
-  #retryAt({ at = 0 }: StoredAlarm, policy: RetryPolicy, attempt: number): number {
-    const pauseMs = pauseAfter(policy, attempt, this.options.runtime.random.next());
-    return Math.max(at, Math.ceil(this.#wallMs() + pauseMs));
   }
 
   #wallMs(): number {

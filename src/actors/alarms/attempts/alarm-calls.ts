@@ -7,7 +7,7 @@ import {
 } from "./attempt-runner.ts";
 import type { RetryPolicy } from "./alarm-retries.ts";
 import { alarmChangeOf, namedAlarmTimesOf, PLAIN_ALARM, withoutAlarm } from "../key-alarms.ts";
-import { declaredAlarmsOf, keyChangeOf, stateForStep } from "../../steps/key-change.ts";
+import { stateForStep, stepChangeOf } from "../../steps/key-change.ts";
 import type { StoredAlarm } from "../stored-alarm.ts";
 import type { KeyChange, StoredKey } from "../../steps/stored-keys.ts";
 
@@ -56,8 +56,9 @@ export class AlarmCalls {
         state,
         alarm = removal.alarm,
         named = removal.named,
-      } = keyChangeOf(key, fired, outcome, now, declaredAlarmsOf(runner, prefix, outcome)) ?? {};
-      return { state, alarm, named };
+        activities,
+      } = stepChangeOf(runner, { prefix, key, stored: fired }, outcome, now) ?? {};
+      return { state, alarm, named, activities };
     };
     return this.#attempts.run(attempt, requestOf, changeOf);
   }

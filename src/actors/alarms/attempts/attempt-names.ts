@@ -19,7 +19,7 @@ export function nameShareOf(slots: number): number {
  * prefix has no other kind of attempt, which may then take all slots.
  */
 export class AttemptNames {
-  /** The prefixes for which this node has had a queued call. No node knows in advance whether a program queues any. */
+  /** The prefixes for which this node has had a queued call or an activity's end. No node knows in advance whether a program queues any. */
   readonly #queuedPrefixes = new Set<string>();
 
   constructor(private readonly runner: StepRunner) {}
@@ -34,6 +34,12 @@ export class AttemptNames {
     const method = stepNameOf({ data: message, isQueued: true });
     if (method !== "") return `the queued method ${JSON.stringify(method)}`;
     return this.#countAlarms(prefix, key) > 0 ? "the queued calls" : undefined;
+  }
+
+  /** The ends of activities share the slots of queued calls. */
+  ofActivityEnd(prefix: string, activity: string): string {
+    this.#queuedPrefixes.add(prefix);
+    return `the end of the activity ${JSON.stringify(activity)}`;
   }
 
   #countAlarms(prefix: string, key: string): number {

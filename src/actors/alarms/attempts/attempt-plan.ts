@@ -1,13 +1,8 @@
 // Decides by a key's stored alarms whether an attempt runs. Nothing here waits or writes.
 import type { StepRunner } from "../../../api/step-runner.ts";
 import { type RestoreHold, restoreHoldError } from "../../../store/restore-hold.ts";
-import {
-  isExhausted,
-  MAX_UNENDED,
-  maxCrashPauseMs,
-  PLAIN_RETRIES,
-  type RetryPolicy,
-} from "./alarm-retries.ts";
+import { isExhausted, MAX_UNENDED, PLAIN_RETRIES, type RetryPolicy } from "./alarm-retries.ts";
+import { excusedCounts } from "./attempt-counts.ts";
 import { alarmOf, PLAIN_ALARM, pendingAlarmsOf } from "../key-alarms.ts";
 import type { Outages } from "./outages.ts";
 import type { StateVersions } from "../../steps/state-versions.ts";
@@ -92,17 +87,8 @@ export function planAttempt(
     return { kind: "not_due", dueInMs: Math.ceil(before.at - now) };
   if (planner.restoreHold.isHeld)
     return { kind: "no_handler", error: restoreHoldError("the alarm waits").message };
-  const { at, attempts = 0, unended = 0, undecided = 0, ...rest } = before;
-  const isExcused =
-    unended > 0 && planner.outages.haveInterrupted(key, now - at + maxCrashPauseMs(attempts));
-  const excused = {
-    ...rest,
-    at,
-    ...(attempts > 1 && { attempts: attempts - 1 }),
-    ...(unended > 1 && { unended: unended - 1 }),
-    ...(undecided > 1 && { undecided: undecided - 1 }),
-  };
-  return planDueAlarm(planner, cue, key, stored, { name, before: isExcused ? excused : before });
+  const excused = excusedCounts(planner.outages, key, before, now);
+  return planDueAlarm(planner, cue, key, stored, { name, before: excused });
 }
 
 function planDueAlarm(

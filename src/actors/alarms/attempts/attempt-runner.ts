@@ -9,6 +9,7 @@ import {
 } from "../../../portable/messages/abandoned-handlers.ts";
 import { anySignal, onAbort } from "../../../runtime/abort.ts";
 import { Operation } from "../../../runtime/operation.ts";
+import { storedLengthOf } from "../../activities/owner/activity-change.ts";
 import type { Outages } from "./outages.ts";
 import type { StateVersions } from "../../steps/state-versions.ts";
 import {
@@ -23,6 +24,7 @@ import { type HandlerCalls, isUncalled } from "../../steps/handler-calls.ts";
 const KINDS = {
   alarm: { handler: "onAlarm", slowFix: "give slow work a longer timeout" },
   "queued call": { handler: "queued call", slowFix: "move slow work to an alarm" },
+  "activity's end": { handler: "activity's end", slowFix: "move slow work to an activity" },
 } as const;
 type AttemptKind = keyof typeof KINDS;
 
@@ -76,7 +78,7 @@ export interface EndedAttempt<Change> {
   readonly wasRefused?: Promise<boolean>;
 }
 
-/** Calls the handlers of alarms and queued calls, and decides from the way an attempt has ended whether it counts. */
+/** Calls the handlers of alarms, queued calls and the ends of activities, and decides from the way an attempt has ended whether it counts. */
 export class AttemptRunner {
   readonly #abandoned: AbandonedHandlers;
 
@@ -131,7 +133,7 @@ export class AttemptRunner {
       const outcome = await operation.race(work);
       operation.check();
       signal.throwIfAborted();
-      const error = turn.memory.countResult(0, outcome.state?.length ?? 0);
+      const error = turn.memory.countResult(0, storedLengthOf(outcome));
       if (error !== null) return { end: { kind: "uncounted", error } };
       const change = changeOf(outcome, wallMs());
       versions.checkNewState(prefix, key, outcome);

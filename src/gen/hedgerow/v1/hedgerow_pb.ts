@@ -5299,7 +5299,7 @@ export type RunningStep = Message<"hedgerow.v1.RunningStep"> & {
   key: string;
 
   /**
-   * `call`, `alarm` or `queued_call`. Later releases may add kinds.
+   * `call`, `alarm`, `queued_call`, or `activity_end` for `done` and `failed`. Later releases may add kinds.
    *
    * @generated from field: string kind = 2;
    */

@@ -6995,7 +6995,7 @@ class RunningStep(Message[_RunningStepFields]):
             string key = 1;
             ```
         kind:
-            `call`, `alarm` or `queued_call`. Later releases may add kinds.
+            `call`, `alarm`, `queued_call`, or `activity_end` for `done` and `failed`. Later releases may add kinds.
 
             ```proto
             string kind = 2;

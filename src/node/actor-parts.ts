@@ -1,10 +1,12 @@
 import type { StepRunner } from "../api/step-runner.ts";
+import type { LockLeases } from "../claims/locks/lock-leases.ts";
 import type { Log } from "../keys/log.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type Family, metrics } from "../observe/families.ts";
 import type { TraceCall } from "../observe/trace-context.ts";
 import type { Owners } from "../owners/owners.ts";
 import { ActivityAdmin } from "../actors/activities/admin/activity-admin.ts";
+import { Activities } from "../actors/activities/activities.ts";
 import { ActorAdmin } from "../actors/admin/actor-admin.ts";
 import { ClusterSteps } from "../actors/admin/cluster-steps.ts";
 import { NodeSteps, type NodeStepsOptions } from "../actors/admin/node-steps.ts";
@@ -28,6 +30,8 @@ export interface ActorParts {
   readonly activityAdmin: ActivityAdmin | null;
   /** null without a log table. */
   readonly alarms: Alarms | null;
+  /** null without a log table. */
+  readonly activities: Activities | null;
   /** null unless keys have owners, and the store has queued calls. */
   readonly inbox: NodeInbox | null;
   readonly inboxAdmin: InboxAdmin;
@@ -39,6 +43,7 @@ interface ActorPartsOptions extends PartContext {
   readonly access: NodeAccess & LeaderAccess;
   readonly store: Store | null;
   readonly log: Log;
+  readonly leases: LockLeases;
   /** null if keys have no owners. */
   readonly owners: Owners | null;
   /** Returns `owners`, or throws an error that says how to give keys owners. */
@@ -58,11 +63,19 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
 
   let actors: ActorAdmin | null = null;
   let alarms: Alarms | null = null;
+  let activities: Activities | null = null;
   if (store?.log) {
     const stored = { ...shared, store: store.log };
     const owned = keySteps?.ownedActors ?? null;
     actors = add(new ActorAdmin({ ...stored, owners: options.requireOwners, owned }));
-    alarms = add(new Alarms({ ...stored, owners, steps: keySteps, actors }));
+    const owning = { ...stored, owners, steps: keySteps };
+    const locks = {
+      lockRows: store.lock,
+      leases: options.leases,
+      clusterLeaseMs: options.config.leaseMs,
+    };
+    activities = add(new Activities({ ...owning, ...locks }));
+    alarms = add(new Alarms({ ...owning, actors, observer: activities }));
   }
 
   const own = new NodeSteps({
@@ -77,6 +90,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     keySteps,
     actors,
     alarms,
+    activities,
     activityAdmin: store?.log ? new ActivityAdmin({ ...access, log, store: store.log }) : null,
     runningSteps,
     ...inboxParts,

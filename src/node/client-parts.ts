@@ -9,6 +9,7 @@ import type { SpillCalls } from "./spill/spill-calls.ts";
 export interface ClientParts extends Pick<
   Core,
   | "activityAdmin"
+  | "activities"
   | "actors"
   | "alarms"
   | "announceStop"

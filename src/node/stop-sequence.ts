@@ -18,6 +18,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import type { Schedules } from "../schedules/schedules.ts";
 import type { Semaphores } from "../claims/permits/semaphores.ts";
 import type { Spill } from "../spill/spill.ts";
+import type { Activities } from "../actors/activities/activities.ts";
 import type { KeySteps } from "../actors/steps/key-steps.ts";
 import type { Topics } from "../topics/topics.ts";
 import type { NodeTasks } from "./node-tasks.ts";
@@ -39,6 +40,8 @@ export interface StoppedParts {
   readonly owners: Owners | null;
   /** null if keys have no owners. */
   readonly keySteps: KeySteps | null;
+  /** null without a log table. */
+  readonly activities: Pick<Activities, "refuseCallers"> | null;
   /** null: no process may attach. */
   readonly attachServer: AttachServer | null;
   readonly schedules: Schedules;
@@ -118,6 +121,7 @@ export class StopSequence {
     const keysHandedOver = owners?.stop();
     // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
     if (jobsEnded !== null) await jobsEnded;
+    this.parts.activities?.refuseCallers();
 
     // The leader's work gets the same second as an owner's, before the next leader may begin.
     const leadsUntil = clock.now() + WORK_GRACE_MS;

@@ -22,6 +22,7 @@ import type { RestoreHold } from "../../store/restore-hold.ts";
 import type { ActorAdmin } from "../admin/actor-admin.ts";
 import type { KeySteps } from "../steps/key-steps.ts";
 import { AlarmAdmin } from "./alarm-admin.ts";
+import type { AlarmRow } from "./alarm-rows.ts";
 import { type AlarmNotices, AlarmServer } from "./alarm-server.ts";
 import { type LeaderAlarmCounts, LeaderAlarms } from "./leader-alarms.ts";
 
@@ -44,7 +45,15 @@ const FIND_RUNNING_MS = 1_000;
  */
 const MAX_ASKED_KEYS = ALARM_ROOTS.length * PAGE_SIZE.count;
 
+/** Other work of the leader that lasts as long as that for alarms, and depends on their rows. */
+export interface AlarmObserver {
+  /** Called with the prefixes whose alarms this node follows from now on, also if they are unchanged. */
+  onFollow(prefixes: readonly string[]): void;
+  onAlarmRows(rows: readonly AlarmRow[]): void;
+}
+
 export interface AlarmsOptions extends LeaderAccess {
+  readonly observer: AlarmObserver;
   readonly store: LogStore;
   readonly restoreHold: RestoreHold;
   readonly log: Pick<Log, "commits" | "reader" | "writer" | "statePrefixes">;
@@ -74,7 +83,11 @@ export class Alarms {
   constructor(private readonly options: AlarmsOptions) {
     const { runtime, logger, steps, log, directory, self, shutdown } = options;
     const declaresNames = (prefix: string) => steps?.hasNamedAlarms(prefix) === true;
-    this.#leader = new LeaderAlarms({ ...options, declaresNames });
+    this.#leader = new LeaderAlarms({
+      ...options,
+      declaresNames,
+      onRows: (rows) => options.observer.onAlarmRows(rows),
+    });
     this.admin = new AlarmAdmin({
       ...options,
       findRunning: (keys) => this.#findRunning(keys),
@@ -148,7 +161,9 @@ export class Alarms {
   #become(role: "follower" | "leader" | "after-term"): void {
     this.#role = role;
     if (role === "follower") this.#afterTerm?.cancel();
-    this.#leader.follow(role === "follower" ? [] : this.options.log.statePrefixes.all());
+    const prefixes = role === "follower" ? [] : this.options.log.statePrefixes.all();
+    this.options.observer.onFollow(prefixes);
+    this.#leader.follow(prefixes);
   }
 
   async #findRunning(keys: string[]): Promise<readonly string[]> {

@@ -32,6 +32,8 @@ const SCAN_AHEAD_MS = 30_000;
 export interface PrefixRingerOptions extends AlarmFollowerOptions, AlarmNotifierOptions {
   /** Called after the pools may have grown. */
   readonly onGrowth: () => void;
+  /** Called with each version that the leader reads. */
+  readonly onRows?: ((rows: readonly AlarmRow[]) => void) | undefined;
 }
 
 export interface PrefixAlarmCounts {
@@ -71,6 +73,7 @@ export class PrefixRinger {
     this.#follower = new AlarmFollower(options, (rows) => {
       for (const row of rows) this.#apply(row);
       onGrowth();
+      options.onRows?.(rows);
     });
     this.#schedule = new AlarmSchedule(runtime.clock, signal, (due) => this.#notifier.notify(due));
     this.#notifier = new AlarmNotifier(options, (alarm, ms) => this.#schedule.pause(alarm, ms));
@@ -115,7 +118,7 @@ export class PrefixRinger {
     const { clock } = runtime;
     for (;;) {
       const startedAt = clock.now();
-      const found = await this.#follower.scan();
+      const found = await this.#follower.scanAndCount();
       for (const health of Object.keys(found) as AlarmHealth[])
         this.#poolOf[health].endScan(found[health]);
       const scanMs = clock.now() - startedAt;

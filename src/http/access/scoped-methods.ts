@@ -14,6 +14,7 @@ import type {
   WorkerReport,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
+import { ACTIVITY_LOCKS } from "../../portable/actors/activity-limits.ts";
 import { CLIENT_METHODS as methods } from "../../rpc/client-services.ts";
 import { foreignPartsOf } from "../../rpc/foreign-parts.ts";
 import { pathOf } from "../../rpc/server.ts";
@@ -52,7 +53,7 @@ const serves: Check<StateHandlers | undefined> = (scope, given, request) =>
   !given?.handlers.length
     ? scope.refusalError("attach without actors", "declare some, or use connect")
     : servesEach(scope, given.handlers, request);
-const servesEach = each<StateHandler>((scope, { prefix }) =>
+const servesEach = each<Pick<StateHandler, "prefix">>((scope, { prefix }) =>
   scope.coversPrefix("write", prefix)
     ? null
     : scope.refusalError(
@@ -136,6 +137,8 @@ export const SCOPED_METHODS: {
   renewRun: { name: writes },
   renewRuns: { runs: each((scope, { name }) => scope.nameRefusal("write", name)) },
   finishRun: { name: writes },
+  acquireActivities: { offers: servesEach },
+  finishActivities: { attempts: servesEach },
   // Only nodes with --workers serve these to a scope. The attachment's node checks that it is the scope's own.
   attach: { stateHandlers: serves },
   renewAttachment: { attachment: attaches },
@@ -249,10 +252,10 @@ function visibleWorkers(scope: Scope, { prefixes }: WorkerReport): Pick<WorkerRe
   };
 }
 
-/** The lock of a schedule counts as the schedule, since its job fences with that lock. */
+/** The lock of a schedule counts as the schedule, and that of an activity as a key of its prefix. Their handlers fence with them. */
 function lockRefusal(scope: Scope, needed: Permission, name: string): HedgerowError | null {
-  const isSchedule = name.startsWith(SCHEDULE_PREFIX);
-  return scope.nameRefusal(needed, isSchedule ? name.slice(SCHEDULE_PREFIX.length) : name);
+  const root = [SCHEDULE_PREFIX, ACTIVITY_LOCKS].find((each) => name.startsWith(each)) ?? "";
+  return scope.nameRefusal(needed, name.slice(root.length));
 }
 
 function each<Item>(check: Check<Item>): Check<Item[]> {

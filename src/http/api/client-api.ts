@@ -51,6 +51,7 @@ import { RevocableCalls } from "../access/revocable-calls.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
 import { activityAdminRoutes } from "./activity-admin.ts";
+import { activityWorkerRoutes } from "./activity-workers.ts";
 import { actorRoutes } from "./actors.ts";
 import { alarmRoutes } from "./alarms.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
@@ -225,6 +226,7 @@ export function createClientApi(
     ...operatorRoutes(parts, operatorOf),
     ...actorRoutes(parts, operatorOf, revocable),
     ...activityAdminRoutes(parts, operatorOf, revocable),
+    ...activityWorkerRoutes(parts),
     ...inboxRoutes(parts, operatorOf),
     ...alarmRoutes(parts, (call) => callerOf(call, limits)),
     ...attachmentRoutes(node, parts, revocable),

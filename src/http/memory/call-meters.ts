@@ -49,6 +49,8 @@ const ALWAYS_ADMITTED: ReadonlySet<string> = new Set(
     methods.spillFree,
     methods.status,
     ActorService.method.listRunningSteps,
+    ActorService.method.acquireActivities,
+    ActorService.method.finishActivities,
   ].map(pathOf),
 );
 

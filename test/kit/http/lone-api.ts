@@ -32,6 +32,7 @@ export function loneParts(clock: Clock): ClientParts {
     activityAdmin: missingPart("an activity"),
     actors: missingPart("an actor"),
     alarms: null,
+    activities: null,
     announceStop() {},
     restoreHold: { isHeld: false },
     attachServer: null,

@@ -1,0 +1,37 @@
+import type { Runtime } from "../../../runtime/runtime.ts";
+import type { ActivityRows, ActivityVersion } from "../activity-rows.ts";
+import type { AttemptCounts } from "../attempt-counts.ts";
+import type { AttemptName, AttemptRecorder } from "../attempt-recorder.ts";
+import type { ActivityTable } from "./activity-table.ts";
+import type { AttemptLocks } from "./attempt-locks.ts";
+import type { TrackedActivity } from "./tracked-activity.ts";
+
+/** What the parts of one dispatcher share. */
+export interface DispatchParts {
+  readonly runtime: Runtime;
+  /** Aborts when the dispatcher ends. */
+  readonly signal: AbortSignal;
+  /** The lease of the attempts' locks. */
+  readonly leaseMs: number;
+  readonly table: ActivityTable;
+  readonly rows: ActivityRows;
+  readonly locks: AttemptLocks;
+  readonly recorder: AttemptRecorder;
+  readonly counts: AttemptCounts;
+  /** Warns that an action has failed, and will be retried. `what` is a fixed text. */
+  readonly warn: (what: string, error: unknown) => void;
+}
+
+/** Gives the table what a read or a write has found, before the watch reports it. */
+export function applyRow(
+  table: ActivityTable,
+  activity: TrackedActivity,
+  row: ActivityVersion | null,
+): void {
+  if (row === null) table.delete(activity);
+  else table.apply(activity, row);
+}
+
+export function attemptOf({ queue, key, id }: TrackedActivity, token: string): AttemptName {
+  return { prefix: queue.prefix, key, id, token };
+}

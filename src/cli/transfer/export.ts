@@ -37,7 +37,7 @@ export default command({
       prefix: {
         ...values.anyText("PREFIX"),
         verbatim: true,
-        help: "export only keys with this prefix, and their actors' alarms; default: all",
+        help: "export only keys with this prefix, and their actors' alarms and activities; default: all",
       },
     }),
     ...BULK_CLIENT_FLAGS,

@@ -1,6 +1,7 @@
 // An alarm that fires during an import may call an actor that has not arrived. So the import first writes a later time.
 import { ALARM_ROWS, NAMED_ALARM_ROWS } from "../../keys/read/prefix-rules.ts";
 import { parseJsonObject } from "../../portable/values/faithful-json.ts";
+import { isMarkerName } from "../../actors/activities/activity-marker.ts";
 import { parseAlarm } from "../../actors/alarms/stored-alarm.ts";
 import type { SpooledKey } from "./key-spool.ts";
 
@@ -32,7 +33,9 @@ export function withReleasedAlarms({ key, value }: SpooledKey, stored: string): 
 export function namesMissingIn({ key, value }: SpooledKey, stored: string): string[] {
   if (!key.startsWith(NAMED_ALARM_ROWS)) return [];
   const imported = alarmsOf(key, value);
-  return [...alarmsOf(key, stored).keys()].filter((name) => !imported.has(name));
+  return [...alarmsOf(key, stored).keys()].filter(
+    (name) => !imported.has(name) && !isMarkerName(name),
+  );
 }
 
 /** A step that sets the alarm removes the error, and an attempt adds its count. */

@@ -96,6 +96,11 @@ export class ImportJournal implements Disposable {
     return this.options.replace ? this.#hasDigest(entry, true) : this.wasImported(entry);
   }
 
+  /** The life that an actor's activities get. All runs of a round give the same, and no other import does. */
+  lifeFor(exportedLife: string): string {
+    return digestOf(exportedLife, this.#digestPrefix, String(this.#round));
+  }
+
   /** The timestamp at which an interrupted import of this round has written the entry; null if none has. */
   writtenAt({ key, value }: SpooledKey): number | null {
     if (this.#isComplete || this.#digests.count === 0) return null;

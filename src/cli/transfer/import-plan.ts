@@ -3,6 +3,7 @@ import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { keyOfAlarmRow } from "../../keys/read/prefix-rules.ts";
 import { withReleasedAlarms } from "./held-alarms.ts";
 import type { ImportJournal } from "./import-journal.ts";
+import { isSameAsImported, markerIn } from "./imported-activity.ts";
 import type { SpooledKey } from "./key-spool.ts";
 import type { ProgressLine } from "./progress-line.ts";
 
@@ -73,6 +74,9 @@ function planKey(
   const wanted = { key, value, index, ttlMs: remainingMs, stored: existing?.value };
   const outcome = outcomeOf(wanted, existing, replace);
   const differs = outcome !== "unchanged" && outcome !== "expired";
+  // The activities may differ although their marker does not, and they are written only with it.
+  if (replace && outcome === "unchanged" && markerIn(key, value) && !journal.isDone(wanted))
+    return { ...wanted, outcome, isWritten: true };
   if (!differs || !journal.isDone(wanted) || !isActorKey(key))
     return { ...wanted, outcome, isWritten: outcome === "created" || outcome === "replaced" };
   const since = outcome === "created" ? "deleted" : "changed";
@@ -97,13 +101,13 @@ function withWholeActors(plan: readonly PlannedKey[]): PlannedKey[] {
 }
 
 function outcomeOf(wanted: SpooledKey, existing: Entry | undefined, replace: boolean): KeyOutcome {
-  const { value, ttlMs } = wanted;
+  const { key, value, ttlMs } = wanted;
   if (ttlMs !== null && ttlMs <= 0) return "expired";
   if (existing === undefined) return "created";
   // Two imports never give a key exactly the same end. So any two lifetimes count as equal, but `replace` writes them.
   const hasTtl = ttlMs !== null;
   const isSame =
-    withReleasedAlarms(wanted, existing.value) === value &&
+    isSameAsImported(key, value, withReleasedAlarms(wanted, existing.value)) &&
     !existing.ephemeral &&
     (existing.ttl !== undefined) === hasTtl;
   if (replace) return isSame && !hasTtl ? "unchanged" : "replaced";

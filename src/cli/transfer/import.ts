@@ -1,15 +1,23 @@
+import { activityNameOf } from "../../actors/activities/stored-activity.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
-import { ALARM_ROOTS, CALL_ROWS } from "../../keys/read/prefix-rules.ts";
+import {
+  ACTIVITY_ROWS,
+  ALARM_ROOTS,
+  CALL_ROWS,
+  keyOfCompanionRow,
+} from "../../keys/read/prefix-rules.ts";
 import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
+import { activityCount } from "./activity-importer.ts";
 import { CallImporter } from "./call-importer.ts";
 import { ExportRecords } from "./export-records.ts";
 import { importHistoryTimes } from "./history-times.ts";
 import { ImportJournal } from "./import-journal.ts";
+import { hasAlarm } from "./imported-activity.ts";
 import { KeyImporter } from "./key-importer.ts";
-import { KeySpool } from "./key-spool.ts";
+import { KeySpool, type SpooledKey } from "./key-spool.ts";
 import { importPauses } from "./pauses.ts";
 import { countOf, groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
@@ -18,7 +26,7 @@ import { quotedKey, readInput } from "./read-input.ts";
 /** Alarms that are checked at once. */
 const SCAN_KEYS = 100;
 const HELD_ALARMS_WARNING =
-  "some imported alarms may fire up to an hour late: run the import again to give them their times";
+  "some imported alarms or activities may run up to an hour late: run the import again to give them their times";
 
 export default command({
   operands: {
@@ -33,7 +41,7 @@ export default command({
       },
       replace: {
         ...values.SWITCH,
-        help: "overwrite keys that exist, instead of keeping them; if this input was imported completely before, also bring back its alarms that have fired and its actors that were deleted since",
+        help: "overwrite keys that exist, instead of keeping them; if this input was imported completely before, also bring back its alarms that have fired, its activities that have ended, and its actors that were deleted since",
       },
       skipInvalid: {
         ...values.SWITCH,
@@ -72,8 +80,7 @@ export default command({
     const { keys, pauses, calls } = await withBulkClient(context, config, async (client) => {
       const now = await readClusterClock(client, context.runtime.clock);
       const { prefixes } = await client.statePrefixes({});
-      const warning = silentAlarmsWarning(prefixes, spool);
-      if (warning !== null) await progress.remark(warning);
+      for (const warning of silentWorkWarnings(prefixes, spool)) await progress.remark(warning);
       const alarmRoots = ALARM_ROOTS.filter((root) => spool.hasPrefix(root));
       const actorPrefixes = [...ALARM_ROOTS, ...(prefixes ?? [])];
       const isActorKey = (key: string) =>
@@ -109,10 +116,15 @@ export default command({
         if (!dryRun) await progress.remark(`the import is incomplete after ${done}: ${fix}`);
         throw error;
       } finally {
-        const { restoredAlarms, hasHeldAlarms } = importer;
+        const { restoredAlarms, restoredActivities, hasHeldAlarms } = importer;
         if (hasHeldAlarms) await progress.remark(HELD_ALARMS_WARNING);
-        if (restoredAlarms > 0)
-          await progress.remark(restoredAlarmsWarning(restoredAlarms, dryRun));
+        const warnOfRestored = (what: string, effect: string) =>
+          progress.remark(
+            `${dryRun ? "would restore" : "restored"} ${what} of an earlier import of this file: those that have ${effect} again`,
+          );
+        if (restoredAlarms > 0) await warnOfRestored(alarmCount(restoredAlarms), "fired will fire");
+        if (restoredActivities > 0)
+          await warnOfRestored(activityCount(restoredActivities), "ended will run");
       }
     });
     progress.erase();
@@ -128,27 +140,35 @@ export default command({
   },
 });
 
-/** Problem and fix of the input's alarms that are under no state prefix of the cluster; null if there are none. */
-function silentAlarmsWarning(prefixes: readonly string[], spool: KeySpool): string | null {
-  let first: string | undefined;
-  let count = 0;
-  for (const root of ALARM_ROOTS) {
-    for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: root })) {
-      const keys = batch.map((alarm) => alarm.key.slice(root.length));
-      const silent = keys.filter((key) => !prefixes.some((prefix) => key.startsWith(prefix)));
-      first ??= silent[0];
-      count += silent.length;
+/** Problem and fix of the input's alarms and activities that are under no state prefix of the cluster. */
+function* silentWorkWarnings(prefixes: readonly string[], spool: KeySpool): Generator<string> {
+  const kinds = [
+    {
+      roots: ALARM_ROOTS,
+      isWork: hasAlarm,
+      problemOf: (count: number) => `${alarmCount(count)} may never fire`,
+    },
+    {
+      roots: [ACTIVITY_ROWS],
+      isWork: ({ key }: SpooledKey) => activityNameOf(key) !== null,
+      problemOf: (count: number) => `${activityCount(count)} may never run`,
+    },
+  ];
+  for (const { roots, isWork, problemOf } of kinds) {
+    let first: string | undefined;
+    let count = 0;
+    for (const root of roots) {
+      for (const batch of spool.batches(SCAN_KEYS, Infinity, { with: root })) {
+        const keys = batch.filter(isWork).map(({ key }) => keyOfCompanionRow(key) ?? "");
+        const silent = keys.filter((key) => !prefixes.some((prefix) => key.startsWith(prefix)));
+        first ??= silent[0];
+        count += silent.length;
+      }
     }
+    if (first === undefined) continue;
+    const add = 'run "hedgerow states add PREFIX --trim-history"';
+    yield `${problemOf(count)}, such as that of ${quotedKey(first)}, which is under no state prefix: ${add}`;
   }
-  if (first === undefined) return null;
-  const problem = `${alarmCount(count)} may never fire, such as that of ${quotedKey(first)}`;
-  const add = 'run "hedgerow states add PREFIX --trim-history"';
-  return `${problem}, which is under no state prefix: ${add}`;
-}
-
-function restoredAlarmsWarning(count: number, dryRun: boolean): string {
-  const restored = `${dryRun ? "would restore" : "restored"} ${alarmCount(count)}`;
-  return `${restored} of an earlier import of this file: those that have fired will fire again`;
 }
 
 function alarmCount(count: number): string {

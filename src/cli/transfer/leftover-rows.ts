@@ -2,6 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import { CALL_ROWS, keyOfCompanionRow } from "../../keys/read/prefix-rules.ts";
 import { microsOf } from "../../rpc/timestamp.ts";
 import type { HedgerowClient } from "../client.ts";
+import { markerIn } from "./imported-activity.ts";
 import { KeySpool } from "./key-spool.ts";
 import { listPages } from "./read-cluster-keys.ts";
 import { quotedKey } from "./read-input.ts";
@@ -39,12 +40,12 @@ export class LeftoverRows implements Disposable {
     const prefix = root + this.#prefix.join("");
     try {
       for await (const rows of listPages(this.client, prefix, { renewSnapshot: true })) {
-        for (const { key, timestamp } of rows) {
+        for (const { key, value, timestamp } of rows) {
           const state = this.#states.get(keyOfCompanionRow(key) ?? "");
           if (state === undefined || microsOf(timestamp) >= Number(state.value)) continue;
           if (this.input.has(key) || warned.has(state.key)) continue;
           warned.add(state);
-          yield leftoverWarning(state.key, key);
+          yield leftoverWarning(state.key, key, value);
         }
       }
     } catch (error) {
@@ -58,9 +59,12 @@ export class LeftoverRows implements Disposable {
   }
 }
 
-function leftoverWarning(state: string, row: string): string {
+function leftoverWarning(state: string, row: string, value: string): string {
+  const effect = markerIn(row, value)
+    ? "the activities and alarms of its previous state will run"
+    : "an alarm of its previous state will fire";
   const problem = row.startsWith(CALL_ROWS)
     ? `the ids of calls that the input lacks, such as ${quotedKey(row)}, so a retry of such a call has no effect`
-    : `${quotedKey(row)}, which the input lacks, so an alarm of its previous state will fire`;
+    : `${quotedKey(row)}, which the input lacks, so ${effect}`;
   return `${quotedKey(state)} keeps ${problem}: delete such keys to prevent that`;
 }

@@ -1,6 +1,8 @@
 import { HedgerowError } from "../../errors.ts";
+import { ACTIVITY_ROWS } from "../../keys/read/prefix-rules.ts";
 import type { HedgerowClient } from "../client.ts";
 import { withReleasedAlarms } from "./held-alarms.ts";
+import { withReleasedActivity } from "./imported-activity.ts";
 import type { SpooledKey } from "./key-spool.ts";
 import { readNewest } from "./read-cluster-keys.ts";
 
@@ -8,8 +10,8 @@ import { readNewest } from "./read-cluster-keys.ts";
 const MAX_ATTEMPTS = 50;
 
 /**
- * Gives the held alarms of these entries their times. An alarm that a step has set or canceled meanwhile stays so.
- * Returns the entries whose rows changed during all attempts.
+ * Gives the held alarms of these entries their times, and ends the hold of activities. An alarm that a step has set or
+ * canceled meanwhile stays so. Returns the entries whose rows changed during all attempts.
  */
 export async function releaseAlarms(
   client: HedgerowClient,
@@ -36,7 +38,9 @@ async function tryRelease(
   const changes = entries.flatMap((entry, i) => {
     const row = rows[i];
     if (row === undefined) return [];
-    const value = withReleasedAlarms(entry, row.value);
+    const value = entry.key.startsWith(ACTIVITY_ROWS)
+      ? withReleasedActivity(row.value)
+      : withReleasedAlarms(entry, row.value);
     return value === row.value ? [] : [{ key: row.key, value, version: row.version }];
   });
   if (changes.length === 0) return true;

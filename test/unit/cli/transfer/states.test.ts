@@ -323,7 +323,7 @@ test.each([[[]], [["--replace"]]])(
       throw new HedgerowError("forbidden", "interrupted");
     });
     const { stderr } = await run(["import", ...flags], input);
-    expect(stderr).toContain("may fire up to an hour late");
+    expect(stderr).toContain("may run up to an hour late");
     const { at } = JSON.parse((await node.getEntry("__alarms/games/idle"))?.value ?? "");
     expect((at - Date.now()) / 3_600_000).toBeCloseTo(1, 0);
     broken.mockRestore();

@@ -48,6 +48,7 @@ export type {
   QueuedCalls,
 } from "./api/actor-handles.ts";
 export type {
+  ActivityInfo,
   ActorInfo,
   ActorInspector,
   AlarmInfo,

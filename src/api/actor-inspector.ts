@@ -9,6 +9,8 @@ export interface ActorInfo {
   readonly owner: string | null;
   /** The alarm without a name first. */
   readonly alarms: readonly AlarmInfo[];
+  /** The unfinished activities, oldest first. */
+  readonly activities: readonly ActivityInfo[];
   /** Up to 100 calls: those that wait in their order, and then the rejected ones. */
   readonly queuedCalls: readonly QueuedCallInfo[];
   readonly hasMoreQueuedCalls: boolean;
@@ -29,6 +31,28 @@ export interface AlarmInfo {
   readonly attempts: number;
   /** The error of the last failed attempt, or null. */
   readonly error: string | null;
+}
+
+export interface ActivityInfo {
+  readonly id: string;
+  readonly name: string;
+  /**
+   * `waiting` for its first attempt, `running`, `retrying`, `ending` until its `done` or `failed` is stored, or `failed`. Later
+   * releases may add phases.
+   */
+  readonly phase: string;
+  /** Time of the step that has started it. */
+  readonly startedAt: Date;
+  /** While it runs, the start of the attempt. Otherwise the time of the next attempt or step; null if there is none. */
+  readonly time: Date | null;
+  /** Number of attempts that have begun. */
+  readonly attempts: number;
+  /** The error of the last failed attempt, or of its `done` or `failed`; null if there is none. */
+  readonly error: string | null;
+  /** Whether its cancellation was requested. */
+  readonly isCanceled: boolean;
+  /** Name of the process that runs the attempt; null if none runs, and for a scope that may not write the key. */
+  readonly worker: string | null;
 }
 
 export interface QueuedCallInfo {
@@ -64,7 +88,7 @@ export interface StepInfo {
 /** The calls for an admin page, which each client and the library's node have. They take an actor's whole key. */
 export interface ActorInspector {
   /**
-   * Returns an actor's state, alarms, queued calls and running steps. It calls no handler, and waits for none. A token
+   * Returns an actor's state, alarms, activities, queued calls and running steps. It calls no handler, and waits for none. A token
    * with a scope needs `ro` for the key. Throws `invalid_argument` for a key that is no actor.
    *
    * @example
@@ -86,6 +110,31 @@ export interface ActorInspector {
    * }
    */
   retryAlarm(key: string, name?: string, options?: CallOptions): Promise<boolean>;
+
+  /**
+   * Ends the pause of an activity that awaits a retry, and gives a failed activity new attempts. If its result is stored, only
+   * `done` is retried. Resolves to false if that changes nothing, as while it runs. A scope needs `rw` for the key. Throws
+   * `not_found` without such an activity.
+   *
+   * @example
+   * await using client = connect("http://127.0.0.1:9090");
+   * for (const { id, phase } of (await client.inspectActor("games/7")).activities) {
+   *   if (phase === "failed") await client.retryActivity("games/7", id);
+   * }
+   */
+  retryActivity(key: string, id: string, options?: CallOptions): Promise<boolean>;
+
+  /**
+   * Cancels an activity as `step.cancel` does, so its `done` or `failed` follows. Resolves to false if it was canceled before, or
+   * has a result. A scope needs `rw` for the key. Throws `not_found` without such an activity.
+   *
+   * @example
+   * await using client = connect("http://127.0.0.1:9090");
+   * for (const { id } of (await client.inspectActor("games/7")).activities) {
+   *   await client.cancelActivity("games/7", id);
+   * }
+   */
+  cancelActivity(key: string, id: string, options?: CallOptions): Promise<boolean>;
 
   /**
    * Gives a queued call that has an error new attempts at once. A rejected call is queued again, with a new id. Resolves to

@@ -33,6 +33,7 @@ export type {
 export type { ClientSpillStore, ClientSpillWriter } from "../api/client-spill.ts";
 export type { ActorEraser } from "../api/actor-eraser.ts";
 export type {
+  ActivityInfo,
   ActorInfo,
   ActorInspector,
   AlarmInfo,

@@ -1,9 +1,11 @@
 // The library's calls of `ActorInspector`. They build the messages that clients get, so both return the same results.
 import { create } from "@bufbuild/protobuf";
+import type { ActivityName } from "../actors/activities/stored-activity.ts";
 import { SEES_ALL } from "../actors/admin/cluster-steps.ts";
 import { alarmsToWire } from "../actors/alarms/listed-alarm.ts";
 import type { ActorInfo } from "../api/actor-inspector.ts";
 import {
+  ActivityAction,
   ChangeAlarmRequestSchema,
   GetActorResponseSchema,
   ListQueuedCallsRequestSchema,
@@ -56,6 +58,11 @@ export async function retryAlarm(
     change: { case: "retry", value: true },
   });
   return (await parts.actors.changeAlarm(request, call)).changed === true;
+}
+
+export async function changeActivity(parts: Parts, method: "retryActivity" | "cancelActivity", name: ActivityName, call: CallOptions): Promise<boolean> {
+  const action = method === "retryActivity" ? ActivityAction.RETRY : ActivityAction.CANCEL;
+  return (await parts.activityAdmin.change({ ...name, action }, SEES_ALL, call)).changed;
 }
 
 export async function retryQueuedCall(

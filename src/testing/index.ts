@@ -1,4 +1,5 @@
 // The entry of `hedgerow-client/testing`, for Vitest, Jest and other test runners on Node and Bun.
+export type { OfflineActivity } from "./memory-activities.ts";
 export {
   type OfflineActor,
   type OfflineActorOptions,

@@ -1,5 +1,5 @@
 // Take the client's public names only from its entry, which stays outside this file's bundle. Its step code is not public.
-import type { StepOutcome } from "../api/step-runner.ts";
+import type { EndedActivity, StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../client/node.ts";
 import { errorFields, isRejected, messageOf } from "../errors.ts";
 import { checkBytes, MAX_MESSAGE_BYTES } from "../limits.ts";
@@ -11,6 +11,7 @@ import { KeyStateRunner } from "../portable/actors/run-step.ts";
 import { versionOfFields } from "../portable/actors/state-version.ts";
 import { webRandom } from "../runtime/web.ts";
 import { AttemptBudget } from "./attempt-budget.ts";
+import { type AttemptBody, MemoryActivities } from "./memory-activities.ts";
 import { type MemoryAlarm, MemoryAlarms, PLAIN } from "./memory-alarms.ts";
 import { MAX_RECORDED_REPLY_BYTES, MemoryCalls } from "./memory-calls.ts";
 import type { OfflineClock } from "./offline-clock.ts";
@@ -32,9 +33,12 @@ type Order = "due alarm first" | "ignore alarm";
 /** Does the owner's part of each step, for `offlineKey` and `offlineActor`. */
 export class MemoryKey {
   stored: string | null;
+  readonly activities: MemoryActivities;
   readonly #alarms: MemoryAlarms;
   readonly #calls: MemoryCalls;
   readonly #runner: KeyStateRunner;
+  /** The ids that steps have canceled, and whose `failed` has had no attempt. */
+  readonly #canceled = new Set<string>();
   #lastStep: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: MemoryKeyOptions) {
@@ -48,6 +52,7 @@ export class MemoryKey {
       random: RANDOM,
       logger: stderrLogger,
     });
+    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node);
   }
 
   alarmOf(name = PLAIN): MemoryAlarm | null {
@@ -113,6 +118,37 @@ export class MemoryKey {
     });
   }
 
+  /**
+   * Makes one attempt of an activity beside the steps, with `body` in place of its `run`. Then runs its `done` or `failed` if
+   * that is due. Returns the error of an attempt that has failed.
+   */
+  async attemptActivity(which: string | undefined, body?: AttemptBody): Promise<{ readonly error: unknown } | null> {
+    // The attempt begins in its turn, and runs outside of it.
+    const { id, attempt } = await this.#inTurn(async () => {
+      const id = this.activities.find(which);
+      return { id, attempt: this.activities.hasOutcome(id) ? null : this.activities.attempt(id, body) };
+    });
+    const failure = await attempt;
+    await this.#inTurn(() => this.#endActivity(id).then(() => this.#endCanceled()));
+    return failure;
+  }
+
+  async #endActivity(id: string): Promise<void> {
+    const ended = this.activities.endOf(id);
+    if (ended !== null) this.#commit(await this.#callHandler(new Uint8Array(), null, ended), id);
+  }
+
+  /** Runs `failed` for the canceled activities. The step that has canceled them never gets its errors. */
+  async #endCanceled(): Promise<void> {
+    for (const id of [...this.#canceled]) {
+      this.#canceled.delete(id);
+      await this.#endActivity(id).catch((error: unknown) => {
+        const fields = { key: this.options.key, id, ...errorFields(error) };
+        stderrLogger.warn("the step of a canceled activity has failed", fields);
+      });
+    }
+  }
+
   #nextAlarm(endMs: number): MemoryAlarm | undefined {
     this.#alarms.applyPauses();
     return this.#alarms.inOrder().find(({ at }) => at <= endMs);
@@ -159,13 +195,13 @@ export class MemoryKey {
       const problem = `the reply of a call with an id has over ${maxRecordedBytes} bytes`;
       throw new HedgerowError("too_large", `${problem}: return less`);
     }
-    if (firing !== null) this.#alarms.remove(firing.name);
-    this.#commit(outcome);
+    this.#commit(outcome, undefined, firing);
+    if (this.#canceled.size > 0) await this.#endCanceled();
     return outcome.reply;
   }
 
   /** Throws the error that a sender would get. */
-  async #callHandler(data: Uint8Array | null, firing: MemoryAlarm | null): Promise<StepOutcome> {
+  async #callHandler(data: Uint8Array | null, firing: MemoryAlarm | null, endedActivity?: EndedActivity): Promise<StepOutcome> {
     const { prefix, key, clock } = this.options;
     const named = this.#alarms
       .inOrder()
@@ -174,6 +210,7 @@ export class MemoryKey {
       prefix,
       state: this.stored,
       data,
+      endedActivity,
       alarmName: firing?.name || undefined,
       alarmAt: this.alarmOf()?.shownAt ?? null,
       namedAlarmTimes: new Map(named.map(({ name, shownAt }) => [name, shownAt])),
@@ -201,7 +238,10 @@ export class MemoryKey {
     return versionOfFields(stored) > this.options.keyState.json.version;
   }
 
-  #commit(outcome: StepOutcome): void {
+  #commit(outcome: StepOutcome, endedId?: string, firing?: MemoryAlarm | null): void {
+    this.activities.commit(outcome, endedId);
+    for (const id of outcome.canceledActivities ?? []) this.#canceled.add(id);
+    if (firing) this.#alarms.remove(firing.name);
     this.stored = outcome.delete ? null : (outcome.state ?? this.stored);
     if (outcome.delete) this.#alarms.clear();
     const now = this.options.clock.nowMs(); // read once, or equal delays could give different times

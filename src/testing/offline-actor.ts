@@ -1,8 +1,8 @@
 import type { ActorCalls, CallableActor, QueuedCall } from "../api/actor-handles.ts";
 import { checkOwnerCall } from "../api/checks/arguments.ts";
 import type { SendToOwnerOptions } from "../api/messages.ts";
-import type { ClusterMember } from "../client/node.ts";
-import { usageError } from "../errors.ts";
+import { type ClusterMember, HedgerowError } from "../client/node.ts";
+import { messageOf, usageError } from "../errors.ts";
 import { stderrLogger } from "../observe/format.ts";
 import { actorCalls, actorKey, sendCall, warningsOf } from "../portable/actors/actor-handle.ts";
 import { type CallId, callIdOf } from "../portable/actors/call-id.ts";
@@ -10,6 +10,7 @@ import { checkedActor } from "../portable/actors/checked-actor.ts";
 import { checkOptionNames } from "../portable/actors/option-names.ts";
 import { faithfulJson } from "../portable/values/faithful-json.ts";
 import { checkedStateJson, withVersion } from "../portable/values/state-json.ts";
+import type { OfflineActivity } from "./memory-activities.ts";
 import { MemoryKey } from "./memory-key.ts";
 import { OfflineClock } from "./offline-clock.ts";
 import type { PassingTime } from "./offline-key.ts";
@@ -26,7 +27,7 @@ export interface OfflineActorOptions<State> {
   readonly stored?: string | object | undefined;
   /** The time at the start. Default: now. */
   readonly time?: Date | undefined;
-  /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
+  /** The value of `step.node` and `activity.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
   readonly node?: Partial<ClusterMember> | undefined;
 }
 
@@ -72,6 +73,35 @@ export interface OfflineActor<State, Methods> extends PassingTime {
    * await auction.with({ id: "event-1" }).bid("ann", 10);
    */
   with(options: SendToOwnerOptions): ActorCalls<Methods>;
+  /**
+   * The unfinished activities, oldest first. None begins by itself, and none times out. If a step cancels one that does not run,
+   * its `failed` follows at once.
+   */
+  readonly activities: readonly OfflineActivity[];
+  /**
+   * Makes one attempt with the activity's `run`, and then runs `done` or `failed` if that is due. If one of those has thrown
+   * before, only that step is retried. `which` is an id or a name, and the default is the oldest activity. Calls go on meanwhile,
+   * so one can cancel the attempt. Throws `not_found`, and `handler_failed` if the attempt or the step has failed.
+   *
+   * @example
+   * await auction.runActivity("charge");
+   */
+  runActivity(which?: string): Promise<void>;
+  /**
+   * Like `runActivity`, as if `run` had returned this result.
+   *
+   * @example
+   * await auction.finishActivity("charge", { receipt: "r-1" });
+   */
+  finishActivity(which: string, result?: unknown): Promise<void>;
+  /**
+   * Like `runActivity`, as if `run` had thrown this error, which the call does not throw. `failed` follows after a `Rejected`, and
+   * after the last attempt.
+   *
+   * @example
+   * await auction.failActivity("charge", new Rejected("declined"));
+   */
+  failActivity(which: string, error: unknown): Promise<void>;
 }
 
 /** Lets `runQueuedCall` reach an offline actor. */
@@ -133,6 +163,12 @@ export function offlineActor<State extends object, Methods>(
     passTime: (ms) => memory.passTime(ms),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name),
+    get activities() {
+      return memory.activities.list();
+    },
+    runActivity: (which) => memory.attemptActivity(which).then(throwFailure),
+    finishActivity: (which, result) => memory.attemptActivity(which, () => result).then(throwFailure),
+    failActivity: async (which, error) => void (await memory.attemptActivity(which, () => Promise.reject(error))),
   };
   receivers.set(offline, { key, send });
   return offline;
@@ -162,6 +198,11 @@ export async function runQueuedCall<State, Methods>(
     throw usageError(`runQueuedCall: ${problem}: give offlineActor the same actor and id`);
   }
   await sendCall(key, message, receiver.send);
+}
+
+function throwFailure(failure: { readonly error: unknown } | null): void {
+  if (failure === null) return;
+  throw new HedgerowError("handler_failed", messageOf(failure.error), { cause: failure.error });
 }
 
 function storedOf({ state, stored }: OfflineActorOptions<object>, version: number): string | null {

@@ -13,6 +13,7 @@ import type { ConnectedClient } from "../../api/connected-client.ts";
 import type * as api from "../../api/index.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError } from "../../errors.ts";
+import { ActivityAction } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { scan, scanHistory, scanKeys } from "../../portable/keys/key-scans.ts";
 import { actorHandle } from "../../portable/actors/actor-handle.ts";
 import {
@@ -182,6 +183,9 @@ export class RemoteCluster implements ConnectedClient {
       const change = { case: "retry", value: true } as const;
       return (await this.parts.client.changeAlarm({ key, name, change }, callOf(options))).changed;
     });
+
+  readonly retryActivity = this.#activityChange("retryActivity", ActivityAction.RETRY);
+  readonly cancelActivity = this.#activityChange("cancelActivity", ActivityAction.CANCEL);
 
   readonly retryQueuedCall: ConnectedClient["retryQueuedCall"] = (key, id, options) =>
     this.call(async () => {
@@ -358,6 +362,14 @@ export class RemoteCluster implements ConnectedClient {
           : this.parts.keys.removePrefix(method, target, options);
       });
     return remove as Cluster["delete"];
+  }
+
+  #activityChange(method: string, action: ActivityAction): ConnectedClient["retryActivity"] {
+    return (key, id, options) =>
+      this.call(async () => {
+        checkArguments(method, { key, id }, options, OPTIONS_OF.call);
+        return (await this.parts.client.changeActivity({ key, id, action }, callOf(options))).changed;
+      });
   }
 
   #checkNotClosed(): void {

@@ -1,7 +1,8 @@
 import { durationMs, timestampDate } from "@bufbuild/protobuf/wkt";
-import type { ActorInfo, AlarmInfo, QueuedCallInfo, StepInfo } from "../../api/actor-inspector.ts";
+import type { ActivityInfo, ActorInfo, AlarmInfo, QueuedCallInfo, StepInfo } from "../../api/actor-inspector.ts";
 import { usageError } from "../../errors.ts";
 import {
+  type ActivityStatus,
   AlarmPhase,
   type AlarmStatus,
   type GetActorResponse,
@@ -15,7 +16,7 @@ export const MAX_INSPECTED_CALLS = 100;
 
 export function actorInfoOf(
   key: string,
-  { state, owner, alarms, running, unreported }: GetActorResponse,
+  { state, owner, alarms, activities, running, unreported }: GetActorResponse,
   { calls, next }: ListQueuedCallsResponse,
 ): ActorInfo {
   return {
@@ -23,6 +24,7 @@ export function actorInfoOf(
     state: state?.value ?? null,
     owner: owner || null,
     alarms: alarms.map(alarmInfoOf),
+    activities: activities.map(activityInfoOf),
     queuedCalls: calls.map((call) => queuedCallInfoOf(call, running)),
     hasMoreQueuedCalls: next !== "",
     running: running.map(stepInfoOf),
@@ -46,6 +48,21 @@ function alarmPhaseOf({ running, phase, retrying }: AlarmStatus): AlarmInfo["pha
   if (phase === AlarmPhase.FAILED) return "failed";
   if (phase === AlarmPhase.LATE) return "late";
   return retrying ? "retrying" : "pending";
+}
+
+function activityInfoOf(activity: ActivityStatus): ActivityInfo {
+  const { id, name, phase, startTime, time, attempts, error, isCanceled, worker } = activity;
+  return {
+    id,
+    name,
+    phase,
+    startedAt: startTime ? timestampDate(startTime) : new Date(0),
+    time: time ? timestampDate(time) : null,
+    attempts,
+    error: error || null,
+    isCanceled,
+    worker: worker || null,
+  };
 }
 
 function queuedCallInfoOf(call: QueuedCallStatus, running: readonly RunningStep[]): QueuedCallInfo {

@@ -1777,6 +1777,8 @@ interface ActorInfo {
     readonly owner: string | null;
     /** The alarm without a name first. */
     readonly alarms: readonly AlarmInfo[];
+    /** The unfinished activities, oldest first. */
+    readonly activities: readonly ActivityInfo[];
     /** Up to 100 calls: those that wait in their order, and then the rejected ones. */
     readonly queuedCalls: readonly QueuedCallInfo[];
     readonly hasMoreQueuedCalls: boolean;
@@ -1796,6 +1798,27 @@ interface AlarmInfo {
     readonly attempts: number;
     /** The error of the last failed attempt, or null. */
     readonly error: string | null;
+}
+interface ActivityInfo {
+    readonly id: string;
+    readonly name: string;
+    /**
+     * `waiting` for its first attempt, `running`, `retrying`, `ending` until its `done` or `failed` is stored, or `failed`. Later
+     * releases may add phases.
+     */
+    readonly phase: string;
+    /** Time of the step that has started it. */
+    readonly startedAt: Date;
+    /** While it runs, the start of the attempt. Otherwise the time of the next attempt or step; null if there is none. */
+    readonly time: Date | null;
+    /** Number of attempts that have begun. */
+    readonly attempts: number;
+    /** The error of the last failed attempt, or of its `done` or `failed`; null if there is none. */
+    readonly error: string | null;
+    /** Whether its cancellation was requested. */
+    readonly isCanceled: boolean;
+    /** Name of the process that runs the attempt; null if none runs, and for a scope that may not write the key. */
+    readonly worker: string | null;
 }
 interface QueuedCallInfo {
     readonly id: string;
@@ -1828,7 +1851,7 @@ interface StepInfo {
 /** The calls for an admin page, which each client and the library's node have. They take an actor's whole key. */
 interface ActorInspector {
     /**
-     * Returns an actor's state, alarms, queued calls and running steps. It calls no handler, and waits for none. A token
+     * Returns an actor's state, alarms, activities, queued calls and running steps. It calls no handler, and waits for none. A token
      * with a scope needs `ro` for the key. Throws `invalid_argument` for a key that is no actor.
      *
      * @example
@@ -1849,6 +1872,29 @@ interface ActorInspector {
      * }
      */
     retryAlarm(key: string, name?: string, options?: CallOptions): Promise<boolean>;
+    /**
+     * Ends the pause of an activity that awaits a retry, and gives a failed activity new attempts. If its result is stored, only
+     * `done` is retried. Resolves to false if that changes nothing, as while it runs. A scope needs `rw` for the key. Throws
+     * `not_found` without such an activity.
+     *
+     * @example
+     * await using client = connect("http://127.0.0.1:9090");
+     * for (const { id, phase } of (await client.inspectActor("games/7")).activities) {
+     *   if (phase === "failed") await client.retryActivity("games/7", id);
+     * }
+     */
+    retryActivity(key: string, id: string, options?: CallOptions): Promise<boolean>;
+    /**
+     * Cancels an activity as `step.cancel` does, so its `done` or `failed` follows. Resolves to false if it was canceled before, or
+     * has a result. A scope needs `rw` for the key. Throws `not_found` without such an activity.
+     *
+     * @example
+     * await using client = connect("http://127.0.0.1:9090");
+     * for (const { id } of (await client.inspectActor("games/7")).activities) {
+     *   await client.cancelActivity("games/7", id);
+     * }
+     */
+    cancelActivity(key: string, id: string, options?: CallOptions): Promise<boolean>;
     /**
      * Gives a queued call that has an error new attempts at once. A rejected call is queued again, with a new id. Resolves to
      * false if the key has no such call with an error. A scope needs `rw` for the key.
@@ -3284,6 +3330,8 @@ declare class Hedgerow implements HedgerowNode, ActorInspector {
     eraseActor(key: string, options?: CallOptions): Promise<ErasedActor>;
     inspectActor(key: string, options?: CallOptions): Promise<ActorInfo>;
     retryAlarm(key: string, name?: string, options?: CallOptions): Promise<boolean>;
+    retryActivity(key: string, id: string, options?: CallOptions): Promise<boolean>;
+    cancelActivity(key: string, id: string, options?: CallOptions): Promise<boolean>;
     retryQueuedCall(key: string, id: string, options?: CallOptions): Promise<boolean>;
     stepDown(options?: StepDownOptions): Promise<StepDownResult>;
     spill(name: string, limits?: SpillLimits): SpillStore;
@@ -3317,7 +3365,7 @@ declare class Hedgerow implements HedgerowNode, ActorInspector {
     serving(): Promise<void>;
     /**
      * Releases the lease first, then waits up to 2 s for calls in progress. With `http` the node serves for 0.2 s more before
-     * that, and asks its clients to close their connections.
+     * that, and asks its clients to close their connections. Running activities get their grace before all this.
      */
     stop(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
@@ -3345,4 +3393,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, Integer, Rejected, ShardError, Sharder, actor, jsonOf, keyState, maglev, memoryNetwork, method, multiprobe, queueFunctionName, queuedCall, rendezvous, ring, ringHash, shardKey, silentLogger, textOf };
-export type { Activity, ActivityDeclaration, ActivityFailure, Actor, ActorCalls, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, AlarmInfo, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, FinishedActivity, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCallInfo, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StepInfo, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export type { Activity, ActivityDeclaration, ActivityFailure, ActivityInfo, Actor, ActorCalls, ActorHandle, ActorInfo, ActorInspector, ActorKey, ActorMethod, ActorParameter, Actors, AlarmHandler, AlarmInfo, BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, Cluster, ClusterMember, ClusterSemaphore, ClusterTasks, DeclaredSchedule, DeleteOptions, ErasedActor, ErrorCode, FinishedActivity, GetOptions, Handler, HandlerContext, HandlerReply, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyContext, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeyState, KeyStates, KeyStep, KeysOptions, LeaderHint, LeaderTerm, Lifetime, ListOptions, ListPage, ListedActor, Lock, LockOptions, LockTenure, LogEntry, LogFields, Logger, LostRecords, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NamedAlarm, NodeHandler, NodeStatus, ObserveOptions, ObserveOwnedOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, QueuedCall, QueuedCallInfo, QueuedCalls, ReadLimit, Rejection, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendContext, SendToLeaderOptions, SendToOwnerOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StepInfo, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Subscription, Tier, TierStats, TopicMessage, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

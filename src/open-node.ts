@@ -37,6 +37,7 @@ export async function openLibraryNode<Node extends HedgerowNode>(
       isQuiet,
       openHttp,
       openGoNodes: goNodesOpener(checked),
+      loadAttemptLocks,
     };
     return await startNode(starting, call, create);
   } catch (error) {
@@ -53,7 +54,12 @@ export function openServedNode<Node extends HedgerowNode>(
   serveOptions: ServeOptions,
 ): Promise<Node> {
   const checked = checkOptions(options);
-  const starting = { ...checked, ...serveOptions, openGoNodes: goNodesOpener(checked) };
+  const starting = {
+    ...checked,
+    ...serveOptions,
+    openGoNodes: goNodesOpener(checked),
+    loadAttemptLocks,
+  };
   return startNode(starting, call, create, isolation);
 }
 
@@ -64,6 +70,10 @@ async function openListener(options: CheckedOptions, clock: Clock) {
   const { openLibraryListener } = await import("./http/library-listener.ts");
   // The listener keeps the context of its creation, which may be a span of the program.
   return outsideTraces(() => openLibraryListener(http, options, clock));
+}
+
+async function loadAttemptLocks() {
+  return (await import("./client/lease/attempt-locks.ts")).localAttemptLocks;
 }
 
 /** Returns the function that opens the protocol of Go's hedge, which is loaded only with its option. */

@@ -60,7 +60,12 @@ export async function retryAlarm(
   return (await parts.actors.changeAlarm(request, call)).changed === true;
 }
 
-export async function changeActivity(parts: Parts, method: "retryActivity" | "cancelActivity", name: ActivityName, call: CallOptions): Promise<boolean> {
+export async function changeActivity(
+  parts: Parts,
+  method: "retryActivity" | "cancelActivity",
+  name: ActivityName,
+  call: CallOptions,
+): Promise<boolean> {
   const action = method === "retryActivity" ? ActivityAction.RETRY : ActivityAction.CANCEL;
   return (await parts.activityAdmin.change({ ...name, action }, SEES_ALL, call)).changed;
 }

@@ -4,6 +4,7 @@ import type { Tracer } from "../observe/tracer.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
 import { openCredentials } from "../tls/credentials.ts";
 import type { PeerEndpoint } from "../peers/endpoint.ts";
+import type { ActivityWorker } from "../portable/activities/activity-worker.ts";
 import type { ProgramWork } from "../portable/work/program-work.ts";
 import { callBytesFor } from "../rpc/limits.ts";
 import type { Isolation } from "../peers/isolation.ts";
@@ -32,6 +33,7 @@ import type { CheckedOptions } from "./options/check-options.ts";
 import { NodeRoute } from "./node-route.ts";
 import { openNodeStore } from "./node-store.ts";
 import { ProcessNode } from "./process-nodes.ts";
+import { libraryActivityWorker, type OpenAttemptLocks } from "./handlers/library-activities.ts";
 import { ProgramHandlers } from "./handlers/program-handlers.ts";
 import { checkSpillDir, warnOfMemory } from "./spill/spill-capacity.ts";
 import { limitedRoutes } from "./routes.ts";
@@ -59,6 +61,8 @@ export interface NodeParts {
   /** Counts the calls that a stop waits for. */
   readonly inFlight: CallGate;
   readonly work: ProgramWork;
+  /** Undefined if the program declares no activities. */
+  readonly activities: ActivityWorker | undefined;
   readonly counts: NodeCounts;
   /** null: nothing is traced. */
   readonly tracer: Tracer | null;
@@ -83,6 +87,8 @@ interface StartOptions extends CheckedOptions, ServeOptions {
   readonly isQuiet?: boolean;
   /** Opens the listener of the option `http`. */
   readonly openHttp?: (clock: Clock) => Promise<ClientListener | undefined>;
+  /** Loads the renewals of activities' locks. They are those of the client, which this folder may not import. */
+  readonly loadAttemptLocks: () => Promise<OpenAttemptLocks>;
   /** Loads the protocol of Go's hedge. Absent without the option `hedgePeers`. */
   readonly openGoNodes?: ((options: GoNodesOptions) => Promise<GoNodes>) | undefined;
 }
@@ -112,6 +118,7 @@ export async function startNode<N extends HedgerowNode>(
   const stopNode = async () => node?.stop();
   using program = new ProgramHandlers(checked, runtime, checked.logger);
   const { handlers } = program;
+  const openLocks = program.activities.length > 0 ? await checked.loadAttemptLocks() : undefined;
   const loginThrottle = new LoginThrottle(runtime.clock);
   const context = { runtime, processNode, starting, isolation, stopNode, handlers, loginThrottle };
   const onStoreWait =
@@ -128,8 +135,18 @@ export async function startNode<N extends HedgerowNode>(
     return start();
   });
   opening.use(parts.opened);
-  node = make({ ...parts, http, work: program.work, opened: opening.move() });
+  const activities =
+    openLocks &&
+    libraryActivityWorker(parts.core, program, openLocks, {
+      runtime,
+      logger: checked.logger,
+      graceMs: checked.activityGraceMs,
+    });
+  const { drainMs } = processNode;
+  processNode.drainMs = () => drainMs() + (activities?.maxCloseMs ?? 0);
+  node = make({ ...parts, http, work: program.work, activities, opened: opening.move() });
   program.started(node, parts.core);
+  outsideTraces(() => activities?.start());
   return processNode.started(node);
 }
 
@@ -158,7 +175,7 @@ async function startParts(
     loginThrottle,
     isRetry,
   }: StartContext,
-): Promise<Omit<NodeParts, "http" | "work">> {
+): Promise<Omit<NodeParts, "http" | "work" | "activities">> {
   const { logger, limits } = checked;
   const { signal } = starting;
   await using opening = new AsyncDisposableStack();

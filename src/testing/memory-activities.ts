@@ -17,7 +17,10 @@ import { ACTIVITY_LOCKS, MAX_ACTOR_ACTIVITIES } from "../portable/actors/activit
 import { addNode } from "../portable/messages/handler-node.ts";
 
 /** An unfinished activity of an offline actor. */
-export interface OfflineActivity extends Pick<ActivityInfo, "id" | "name" | "phase" | "attempts" | "error" | "isCanceled"> {
+export interface OfflineActivity extends Pick<
+  ActivityInfo,
+  "id" | "name" | "phase" | "attempts" | "error" | "isCanceled"
+> {
   readonly input: unknown;
 }
 
@@ -78,10 +81,19 @@ export class MemoryActivities {
     activity.attempt = new AbortController();
     activity.stored = { ...activity.stored, at: 0, attempts: attempts + 1, begun: true };
     const fence = { name: ACTIVITY_LOCKS + prefix + id, token: String(++this.#tokens) };
-    const facts = { id, key: this.key, name, attempt: attempts + 1, signal: activity.attempt.signal, fence };
+    const facts = {
+      id,
+      key: this.key,
+      name,
+      attempt: attempts + 1,
+      signal: activity.attempt.signal,
+      fence,
+    };
     try {
       const decoded = await declared.decode("input", input, site);
-      const returned = await (body ? body() : declared.run(addNode(facts, this.node as Activity["node"]), decoded));
+      const returned = await (body
+        ? body()
+        : declared.run(addNode(facts, this.node as Activity["node"]), decoded));
       const result = await declared.encodeResult(returned, site);
       activity.stored = endedActivity(activity.stored, { kind: "result", result }, 0);
       return null;
@@ -101,7 +113,8 @@ export class MemoryActivities {
     const { stored, offered } = activity;
     const started = { id, name: stored.name, input: stored.input ?? "null" };
     const failure = failureOf(stored);
-    if (outcome.kind === "result" && offered.declared.hasDone) return { ...started, result: outcome.result };
+    if (outcome.kind === "result" && offered.declared.hasDone)
+      return { ...started, result: outcome.result };
     if (failure !== undefined && offered.declared.hasFailed) return { ...started, failure };
     if (failure === undefined || stored.canceled) this.#byId.delete(id);
     else activity.stored = stoppedActivity(stored);
@@ -118,7 +131,9 @@ export class MemoryActivities {
     }
     if (endedId !== undefined) this.#byId.delete(endedId);
     for (const { id, name, input } of startedActivities) {
-      const offered = this.offered.find(({ declared }) => declared.name === name) as OfferedActivity;
+      const offered = this.offered.find(
+        ({ declared }) => declared.name === name,
+      ) as OfferedActivity;
       const stored = { name, input, life: "", startedAt: 0, at: 0 };
       this.#byId.set(id, { id, offered, stored, attempt: null });
     }
@@ -130,7 +145,8 @@ export class MemoryActivities {
     const activity = this.#byId.get(id);
     if (activity === undefined) return;
     const { stored, attempt } = activity;
-    activity.stored = attempt === null ? canceledActivity(stored, 0) : { ...stored, canceled: true };
+    activity.stored =
+      attempt === null ? canceledActivity(stored, 0) : { ...stored, canceled: true };
     attempt?.abort(new HedgerowError("canceled", "the activity was canceled"));
   }
 }
@@ -139,6 +155,9 @@ function afterFailure({ stored, offered }: MemoryActivity, thrown: unknown): Sto
   const rejection = rejectionIn(thrown);
   const failed = { ...stored, error: rejection?.text ?? messageOf(thrown) };
   if (stored.canceled) return endedActivity(failed, { kind: "canceled" }, 0);
-  if (rejection !== null) return endedActivity(failed, { kind: "rejected", code: rejection.code }, 0);
-  return isExhausted(offered.declared.policy, failed) ? endedActivity(failed, { kind: "exhausted" }, 0) : failed;
+  if (rejection !== null)
+    return endedActivity(failed, { kind: "rejected", code: rejection.code }, 0);
+  return isExhausted(offered.declared.policy, failed)
+    ? endedActivity(failed, { kind: "exhausted" }, 0)
+    : failed;
 }

@@ -122,11 +122,17 @@ export class MemoryKey {
    * Makes one attempt of an activity beside the steps, with `body` in place of its `run`. Then runs its `done` or `failed` if
    * that is due. Returns the error of an attempt that has failed.
    */
-  async attemptActivity(which: string | undefined, body?: AttemptBody): Promise<{ readonly error: unknown } | null> {
+  async attemptActivity(
+    which: string | undefined,
+    body?: AttemptBody,
+  ): Promise<{ readonly error: unknown } | null> {
     // The attempt begins in its turn, and runs outside of it.
     const { id, attempt } = await this.#inTurn(async () => {
       const id = this.activities.find(which);
-      return { id, attempt: this.activities.hasOutcome(id) ? null : this.activities.attempt(id, body) };
+      return {
+        id,
+        attempt: this.activities.hasOutcome(id) ? null : this.activities.attempt(id, body),
+      };
     });
     const failure = await attempt;
     await this.#inTurn(() => this.#endActivity(id).then(() => this.#endCanceled()));
@@ -201,7 +207,11 @@ export class MemoryKey {
   }
 
   /** Throws the error that a sender would get. */
-  async #callHandler(data: Uint8Array | null, firing: MemoryAlarm | null, endedActivity?: EndedActivity): Promise<StepOutcome> {
+  async #callHandler(
+    data: Uint8Array | null,
+    firing: MemoryAlarm | null,
+    endedActivity?: EndedActivity,
+  ): Promise<StepOutcome> {
     const { prefix, key, clock } = this.options;
     const named = this.#alarms
       .inOrder()

@@ -167,8 +167,10 @@ export function offlineActor<State extends object, Methods>(
       return memory.activities.list();
     },
     runActivity: (which) => memory.attemptActivity(which).then(throwFailure),
-    finishActivity: (which, result) => memory.attemptActivity(which, () => result).then(throwFailure),
-    failActivity: async (which, error) => void (await memory.attemptActivity(which, () => Promise.reject(error))),
+    finishActivity: (which, result) =>
+      memory.attemptActivity(which, () => result).then(throwFailure),
+    failActivity: async (which, error) =>
+      void (await memory.attemptActivity(which, () => Promise.reject(error))),
   };
   receivers.set(offline, { key, send });
   return offline;

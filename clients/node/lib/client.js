@@ -4175,12 +4175,13 @@ function itemsOfPages(caller, readPage, itemsOf) {
 // src/portable/actors/actor-info.ts
 import { durationMs as durationMs2, timestampDate } from "@bufbuild/protobuf/wkt";
 var MAX_INSPECTED_CALLS = 100;
-function actorInfoOf(key, { state, owner, alarms, running, unreported }, { calls, next }) {
+function actorInfoOf(key, { state, owner, alarms, activities, running, unreported }, { calls, next }) {
   return {
     key,
     state: state?.value ?? null,
     owner: owner || null,
     alarms: alarms.map(alarmInfoOf),
+    activities: activities.map(activityInfoOf),
     queuedCalls: calls.map((call) => queuedCallInfoOf(call, running)),
     hasMoreQueuedCalls: next !== "",
     running: running.map(stepInfoOf),
@@ -4204,6 +4205,20 @@ function alarmPhaseOf({ running, phase, retrying }) {
   if (phase === 2 /* LATE */)
     return "late";
   return retrying ? "retrying" : "pending";
+}
+function activityInfoOf(activity) {
+  const { id, name, phase, startTime, time, attempts, error, isCanceled, worker } = activity;
+  return {
+    id,
+    name,
+    phase,
+    startedAt: startTime ? timestampDate(startTime) : new Date(0),
+    time: time ? timestampDate(time) : null,
+    attempts,
+    error: error || null,
+    isCanceled,
+    worker: worker || null
+  };
 }
 function queuedCallInfoOf(call, running) {
   const { id, message, queued, attempts, error } = call;
@@ -13541,6 +13556,8 @@ class RemoteCluster {
     const change = { case: "retry", value: true };
     return (await this.parts.client.changeAlarm({ key, name, change }, callOf(options))).changed;
   });
+  retryActivity = this.#activityChange("retryActivity", 1 /* RETRY */);
+  cancelActivity = this.#activityChange("cancelActivity", 2 /* CANCEL */);
   retryQueuedCall = (key, id, options) => this.call(async () => {
     checkArguments("retryQueuedCall", { key, id }, options, OPTIONS_OF.call);
     checkQueuedCallId(id);
@@ -13669,6 +13686,12 @@ class RemoteCluster {
       return typeof target === "string" ? this.parts.keys.remove(method, target, options) : this.parts.keys.removePrefix(method, target, options);
     });
     return remove;
+  }
+  #activityChange(method, action) {
+    return (key, id, options) => this.call(async () => {
+      checkArguments(method, { key, id }, options, OPTIONS_OF.call);
+      return (await this.parts.client.changeActivity({ key, id, action }, callOf(options))).changed;
+    });
   }
   #checkNotClosed() {
     if (this.#state === "closed")

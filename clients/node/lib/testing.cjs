@@ -465,6 +465,9 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
+// src/testing/offline-actor.ts
+var import_node4 = require("#client");
+
 // src/observe/format.ts
 function withFields(message, fields) {
   const head = oneLine(message);
@@ -1143,6 +1146,7 @@ var DEFAULT_ACTIVITY_TIMEOUT_MS = 600000;
 var MAX_ACTIVITY_TIMEOUT_MS = 86400000;
 var DEFAULT_MAX_CONCURRENT_ACTIVITIES = 100;
 var MAX_CONCURRENT_ACTIVITIES = 1e5;
+var ACTIVITY_LOCKS = "hedgerow/activity/";
 function isActivityId(id) {
   return /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
 }
@@ -2161,7 +2165,7 @@ function isRecordedRejection({ rejection }) {
 }
 
 // src/testing/memory-key.ts
-var import_node2 = require("#client");
+var import_node3 = require("#client");
 
 // src/portable/messages/handler-node.ts
 function addNode(context, node) {
@@ -2615,10 +2619,57 @@ var ACTIVITY_ROOTS = [ACTIVITY_ROWS, ACTIVITY_INPUT_ROWS];
 var CALL_ROWS = "__calls/";
 var COMPANION_ROOTS = [CALL_ROWS, ...ALARM_ROOTS, ...ACTIVITY_ROOTS];
 
+// src/store/inbox-admin-ports.ts
+var FAILED_AFTER = 10;
+
 // src/actors/alarms/stored-alarm.ts
 var MAX_STATE_KEY_BYTES = MAX_KEY_BYTES - ALARM_ROWS.length;
 var FIRST_PAUSE_MS = 1000;
+var SHOWN_FAILURES = 2;
+function failuresOf({ attempts = 0, unended = 0, unhandled = 0 }) {
+  return attempts - Math.min(1, unended) + unhandled;
+}
+function healthOf(alarm) {
+  const failures = failuresOf(alarm);
+  if (alarm.at === undefined || failures >= FAILED_AFTER)
+    return "failed";
+  return failures >= SHOWN_FAILURES ? "retrying" : "healthy";
+}
 var MAX_DATE_MS = Date.UTC(9999, 11, 31);
+
+// src/actors/activities/stored-activity.ts
+function phaseOf(activity) {
+  if (activity.running !== undefined)
+    return "running";
+  if (activity.outcome !== undefined)
+    return healthOf(activity.ending ?? {}) === "failed" ? "failed" : "ending";
+  if (healthOf(activity) === "failed")
+    return "failed";
+  return activity.attempts === undefined ? "waiting" : "retrying";
+}
+function endedActivity(activity, outcome, now) {
+  const { at, running, unended, blamed, crashedToken, ...kept } = activity;
+  return { ...kept, outcome, ending: { at: Math.ceil(now) } };
+}
+function stoppedActivity(activity) {
+  const { at, running, outcome, ending, error = "", ...kept } = activity;
+  return { ...kept, error };
+}
+function canceledActivity(activity, now) {
+  const { canceled, running, outcome } = activity;
+  if (canceled || outcome?.kind === "result" || outcome?.kind === "discarded")
+    return activity;
+  const marked = { ...activity, canceled: true };
+  return running || outcome ? marked : endedActivity(marked, { kind: "canceled" }, now);
+}
+function failureOf(activity) {
+  const { outcome, error = "", begun = false, attempts = 0 } = activity;
+  if (outcome === undefined || outcome.kind === "result" || outcome.kind === "discarded")
+    return;
+  const { kind: reason, code = "" } = outcome;
+  return { reason, message: error, code, hasBegun: begun, attempts };
+}
+var MAX_DATE_MS2 = Date.UTC(9999, 11, 31);
 
 // src/actors/alarms/attempts/alarm-retries.ts
 var MAX_UNENDED = 3;
@@ -2637,6 +2688,126 @@ function isExhausted(policy, { attempts = 0, unended = 0, undecided = 0 }) {
 }
 function pauseAfter(policy, attempt, random) {
   return Math.min(policy.longestPauseMs, policy.firstPauseMs * 2 ** (attempt - 1) * (1 + random / 2));
+}
+
+// src/testing/memory-activities.ts
+var import_node = require("#client");
+class MemoryActivities {
+  key;
+  offered;
+  node;
+  #byId = new Map;
+  #tokens = 0;
+  constructor(key, offered, node) {
+    this.key = key;
+    this.offered = offered;
+    this.node = node;
+  }
+  list() {
+    return Array.from(this.#byId.values(), ({ id, stored, attempt }) => ({
+      id,
+      name: stored.name,
+      input: JSON.parse(stored.input ?? "null"),
+      phase: attempt === null ? phaseOf(stored) : "running",
+      attempts: stored.attempts ?? 0,
+      error: stored.error || null,
+      isCanceled: stored.canceled === true
+    }));
+  }
+  find(which) {
+    for (const { id, stored, attempt } of this.#byId.values())
+      if (attempt === null && [undefined, id, stored.name].includes(which))
+        return id;
+    const named = which === undefined ? "" : ` ${JSON.stringify(which)}`;
+    const problem = `the actor ${JSON.stringify(this.key)} has no activity${named} that waits`;
+    throw new import_node.HedgerowError("not_found", `${problem}: call a method that starts one`);
+  }
+  hasOutcome(id) {
+    return this.#byId.get(id)?.stored.outcome !== undefined;
+  }
+  async attempt(id, body) {
+    const activity = this.#byId.get(id);
+    const { prefix, declared, warnings } = activity.offered;
+    const { name, input = "null", attempts = 0 } = activity.stored;
+    const site = { key: this.key, warnings };
+    activity.attempt = new AbortController;
+    activity.stored = { ...activity.stored, at: 0, attempts: attempts + 1, begun: true };
+    const fence = { name: ACTIVITY_LOCKS + prefix + id, token: String(++this.#tokens) };
+    const facts = {
+      id,
+      key: this.key,
+      name,
+      attempt: attempts + 1,
+      signal: activity.attempt.signal,
+      fence
+    };
+    try {
+      const decoded = await declared.decode("input", input, site);
+      const returned = await (body ? body() : declared.run(addNode(facts, this.node), decoded));
+      const result = await declared.encodeResult(returned, site);
+      activity.stored = endedActivity(activity.stored, { kind: "result", result }, 0);
+      return null;
+    } catch (error) {
+      activity.stored = afterFailure(activity, error);
+      return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
+    } finally {
+      activity.attempt = null;
+    }
+  }
+  endOf(id) {
+    const activity = this.#byId.get(id);
+    const outcome = activity?.stored.outcome;
+    if (activity === undefined || outcome === undefined)
+      return null;
+    const { stored, offered } = activity;
+    const started = { id, name: stored.name, input: stored.input ?? "null" };
+    const failure = failureOf(stored);
+    if (outcome.kind === "result" && offered.declared.hasDone)
+      return { ...started, result: outcome.result };
+    if (failure !== undefined && offered.declared.hasFailed)
+      return { ...started, failure };
+    if (failure === undefined || stored.canceled)
+      this.#byId.delete(id);
+    else
+      activity.stored = stoppedActivity(stored);
+    return null;
+  }
+  commit(outcome, endedId) {
+    const { startedActivities = [], canceledActivities = [] } = outcome;
+    const kept = this.#byId.size - (endedId === undefined ? 0 : 1);
+    if (kept + startedActivities.length > MAX_ACTOR_ACTIVITIES) {
+      const problem = `an actor has at most ${MAX_ACTOR_ACTIVITIES} unfinished activities`;
+      throw new import_node.HedgerowError("too_large", `${problem}: start the others when some have ended`);
+    }
+    if (endedId !== undefined)
+      this.#byId.delete(endedId);
+    for (const { id, name, input } of startedActivities) {
+      const offered = this.offered.find(({ declared }) => declared.name === name);
+      const stored = { name, input, life: "", startedAt: 0, at: 0 };
+      this.#byId.set(id, { id, offered, stored, attempt: null });
+    }
+    for (const id of outcome.delete ? this.#byId.keys() : canceledActivities)
+      this.#cancel(id);
+    if (outcome.delete)
+      this.#byId.clear();
+  }
+  #cancel(id) {
+    const activity = this.#byId.get(id);
+    if (activity === undefined)
+      return;
+    const { stored, attempt } = activity;
+    activity.stored = attempt === null ? canceledActivity(stored, 0) : { ...stored, canceled: true };
+    attempt?.abort(new import_node.HedgerowError("canceled", "the activity was canceled"));
+  }
+}
+function afterFailure({ stored, offered }, thrown) {
+  const rejection = rejectionIn(thrown);
+  const failed = { ...stored, error: rejection?.text ?? messageOf(thrown) };
+  if (stored.canceled)
+    return endedActivity(failed, { kind: "canceled" }, 0);
+  if (rejection !== null)
+    return endedActivity(failed, { kind: "rejected", code: rejection.code }, 0);
+  return isExhausted(offered.declared.policy, failed) ? endedActivity(failed, { kind: "exhausted" }, 0) : failed;
 }
 
 // src/testing/memory-alarms.ts
@@ -2693,7 +2864,7 @@ class MemoryAlarms {
 }
 
 // src/testing/memory-calls.ts
-var import_node = require("#client");
+var import_node2 = require("#client");
 
 // src/actors/steps/canonical-json.ts
 var MAX_BYTES = 64 * 1024;
@@ -2797,7 +2968,7 @@ class MemoryCalls {
     let record = this.#records.get(id);
     if (record === undefined || record.expiresAt <= this.clock.nowMs()) {
       const verdict = await run().catch((error) => {
-        if (import_node.HedgerowError.is(error, "rejected") && isRecordedRejection(error))
+        if (import_node2.HedgerowError.is(error, "rejected") && isRecordedRejection(error))
           return error;
         throw error;
       });
@@ -2806,9 +2977,9 @@ class MemoryCalls {
     }
     if (record.message !== message) {
       const problem = `${JSON.stringify(this.key)} has already handled a call with the id ${JSON.stringify(id)} and other data`;
-      throw new import_node.HedgerowError("conflict", `${problem}: retry with that call's data for its result`);
+      throw new import_node2.HedgerowError("conflict", `${problem}: retry with that call's data for its result`);
     }
-    if (record.verdict instanceof import_node.HedgerowError)
+    if (record.verdict instanceof import_node2.HedgerowError)
       throw record.verdict;
     return record.verdict;
   }
@@ -2820,9 +2991,11 @@ var RANDOM = webRandom();
 class MemoryKey {
   options;
   stored;
+  activities;
   #alarms;
   #calls;
   #runner;
+  #canceled = new Set;
   #lastStep = Promise.resolve();
   constructor(options) {
     this.options = options;
@@ -2836,6 +3009,7 @@ class MemoryKey {
       random: RANDOM,
       logger: stderrLogger
     });
+    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node);
   }
   alarmOf(name = PLAIN) {
     return this.#alarms.get(name);
@@ -2865,7 +3039,7 @@ class MemoryKey {
         return await this.#ring(alarm);
       const named = name === undefined ? "" : ` ${JSON.stringify(name)}`;
       const problem = `the key ${JSON.stringify(this.options.key)} has no alarm${named}`;
-      throw new import_node2.HedgerowError("not_found", `${problem}: send a message that sets one`);
+      throw new import_node3.HedgerowError("not_found", `${problem}: send a message that sets one`);
     });
   }
   passTime(ms) {
@@ -2888,6 +3062,32 @@ class MemoryKey {
       }
       clock.reach(endMs);
     });
+  }
+  async attemptActivity(which, body) {
+    const { id, attempt } = await this.#inTurn(async () => {
+      const id = this.activities.find(which);
+      return {
+        id,
+        attempt: this.activities.hasOutcome(id) ? null : this.activities.attempt(id, body)
+      };
+    });
+    const failure = await attempt;
+    await this.#inTurn(() => this.#endActivity(id).then(() => this.#endCanceled()));
+    return failure;
+  }
+  async #endActivity(id) {
+    const ended = this.activities.endOf(id);
+    if (ended !== null)
+      this.#commit(await this.#callHandler(new Uint8Array, null, ended), id);
+  }
+  async #endCanceled() {
+    for (const id of [...this.#canceled]) {
+      this.#canceled.delete(id);
+      await this.#endActivity(id).catch((error) => {
+        const fields = { key: this.options.key, id, ...errorFields(error) };
+        stderrLogger.warn("the step of a canceled activity has failed", fields);
+      });
+    }
   }
   #nextAlarm(endMs) {
     this.#alarms.applyPauses();
@@ -2925,20 +3125,21 @@ class MemoryKey {
     const outcome = await this.#callHandler(data, firing);
     if (outcome.reply.length > maxRecordedBytes) {
       const problem = `the reply of a call with an id has over ${maxRecordedBytes} bytes`;
-      throw new import_node2.HedgerowError("too_large", `${problem}: return less`);
+      throw new import_node3.HedgerowError("too_large", `${problem}: return less`);
     }
-    if (firing !== null)
-      this.#alarms.remove(firing.name);
-    this.#commit(outcome);
+    this.#commit(outcome, undefined, firing);
+    if (this.#canceled.size > 0)
+      await this.#endCanceled();
     return outcome.reply;
   }
-  async #callHandler(data, firing) {
+  async #callHandler(data, firing, endedActivity) {
     const { prefix, key, clock } = this.options;
     const named = this.#alarms.inOrder().filter((alarm) => alarm.name !== PLAIN && alarm !== firing);
     const request = {
       prefix,
       state: this.stored,
       data,
+      endedActivity,
       alarmName: firing?.name || undefined,
       alarmAt: this.alarmOf()?.shownAt ?? null,
       namedAlarmTimes: new Map(named.map(({ name, shownAt }) => [name, shownAt])),
@@ -2953,18 +3154,23 @@ class MemoryKey {
     } catch (cause) {
       if (isRejected(cause)) {
         const { message, code, text } = cause;
-        throw new import_node2.HedgerowError("rejected", message, { rejection: { code, text } });
+        throw new import_node3.HedgerowError("rejected", message, { rejection: { code, text } });
       }
-      if (import_node2.HedgerowError.is(cause, "no_handler") && this.#hasNewerState())
+      if (import_node3.HedgerowError.is(cause, "no_handler") && this.#hasNewerState())
         throw cause;
-      throw new import_node2.HedgerowError("handler_failed", messageOf(cause), { cause });
+      throw new import_node3.HedgerowError("handler_failed", messageOf(cause), { cause });
     }
   }
   #hasNewerState() {
     const stored = this.stored === null ? null : parseJsonObject(this.stored);
     return versionOfFields(stored) > this.options.keyState.json.version;
   }
-  #commit(outcome) {
+  #commit(outcome, endedId, firing) {
+    this.activities.commit(outcome, endedId);
+    for (const id of outcome.canceledActivities ?? [])
+      this.#canceled.add(id);
+    if (firing)
+      this.#alarms.remove(firing.name);
     this.stored = outcome.delete ? null : outcome.state ?? this.stored;
     if (outcome.delete)
       this.#alarms.clear();
@@ -3057,7 +3263,13 @@ function offlineActor(declaration, options = {}) {
     advance: (ms) => clock.advance(ms),
     passTime: (ms) => memory.passTime(ms),
     ringAlarm: (name) => memory.ringAlarm(name),
-    alarmTimeOf: (name) => memory.alarmTimeOf(name)
+    alarmTimeOf: (name) => memory.alarmTimeOf(name),
+    get activities() {
+      return memory.activities.list();
+    },
+    runActivity: (which) => memory.attemptActivity(which).then(throwFailure),
+    finishActivity: (which, result) => memory.attemptActivity(which, () => result).then(throwFailure),
+    failActivity: async (which, error) => void await memory.attemptActivity(which, () => Promise.reject(error))
   };
   receivers.set(offline, { key, send });
   return offline;
@@ -3074,6 +3286,11 @@ async function runQueuedCall(actor, call) {
     throw usageError(`runQueuedCall: ${problem}: give offlineActor the same actor and id`);
   }
   await sendCall(key, message, receiver.send);
+}
+function throwFailure(failure) {
+  if (failure === null)
+    return;
+  throw new import_node4.HedgerowError("handler_failed", messageOf(failure.error), { cause: failure.error });
 }
 function storedOf({ state, stored }, version) {
   if (state !== undefined && stored !== undefined)
@@ -3126,7 +3343,7 @@ function offlineKey(handlers, options = {}) {
   };
 }
 // src/testing/start-node.ts
-var import_node4 = require("#client");
+var import_node6 = require("#client");
 
 // src/testing/find-command.ts
 var import_node_fs = require("node:fs");
@@ -3190,7 +3407,7 @@ function isProgram(path) {
 // src/testing/test-node-call.ts
 var import_node_http = require("node:http");
 var import_consumers = require("node:stream/consumers");
-var import_node3 = require("#client");
+var import_node5 = require("#client");
 async function callTestNode(address, route, argument = "") {
   const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
   const response = await new Promise((resolve, reject) => {
@@ -3202,9 +3419,9 @@ async function callTestNode(address, route, argument = "") {
   const { code, message, details } = body;
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute)
-    throw new import_node3.HedgerowError(code, message);
+    throw new import_node5.HedgerowError(code, message);
   const problem = "the command hedgerow lacks this call";
-  throw new import_node3.HedgerowError("not_supported", `${problem}: install the client's release`);
+  throw new import_node5.HedgerowError("not_supported", `${problem}: install the client's release`);
 }
 
 // src/testing/test-node-process.ts
@@ -3263,13 +3480,13 @@ async function startNode(options = {}) {
   const { flags, env } = withHiddenPassword(flagsOf(options), process.env);
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
   const address = await child.ready();
-  const client = import_node4.connect(address);
+  const client = import_node6.connect(address);
   const stop = () => client.close().finally(() => child.stop());
   return {
     address,
     client,
     async revokeLock(name) {
-      await import_node4.createClient({ addresses: address }).revokeLock({ name });
+      await import_node6.createClient({ addresses: address }).revokeLock({ name });
     },
     async revokeLeadership() {
       await callTestNode(address, "revoke-leadership");
@@ -3295,7 +3512,7 @@ async function startNode(options = {}) {
       if (run !== undefined)
         return run;
       const problem = `the run has left the history of ${JSON.stringify(name)}`;
-      throw new import_node4.HedgerowError("not_found", `${problem}: do not delete the schedule meanwhile`);
+      throw new import_node6.HedgerowError("not_found", `${problem}: do not delete the schedule meanwhile`);
     },
     stop,
     [Symbol.asyncDispose]: stop

@@ -9,6 +9,28 @@ interface CallOptions {
     readonly signal?: AbortSignal | undefined;
 }
 
+interface ActivityInfo {
+    readonly id: string;
+    readonly name: string;
+    /**
+     * `waiting` for its first attempt, `running`, `retrying`, `ending` until its `done` or `failed` is stored, or `failed`. Later
+     * releases may add phases.
+     */
+    readonly phase: string;
+    /** Time of the step that has started it. */
+    readonly startedAt: Date;
+    /** While it runs, the start of the attempt. Otherwise the time of the next attempt or step; null if there is none. */
+    readonly time: Date | null;
+    /** Number of attempts that have begun. */
+    readonly attempts: number;
+    /** The error of the last failed attempt, or of its `done` or `failed`; null if there is none. */
+    readonly error: string | null;
+    /** Whether its cancellation was requested. */
+    readonly isCanceled: boolean;
+    /** Name of the process that runs the attempt; null if none runs, and for a scope that may not write the key. */
+    readonly worker: string | null;
+}
+
 /** Options of `sendToOwner`, and of an actor's calls. */
 interface SendToOwnerOptions extends CallOptions {
     /**
@@ -37,6 +59,11 @@ type ActorCalls<Methods> = {
 };
 /** The two arguments of the SQL function that queues a call: the actor's key, and the call as JSON. */
 type QueuedCall = [key: string, message: string];
+
+/** An unfinished activity of an offline actor. */
+interface OfflineActivity extends Pick<ActivityInfo, "id" | "name" | "phase" | "attempts" | "error" | "isCanceled"> {
+    readonly input: unknown;
+}
 
 interface OfflineKeyOptions<State extends object, Node = unknown> {
     /** The value of `step.key`. Default "offline". */
@@ -119,7 +146,7 @@ interface OfflineActorOptions<State> {
     readonly stored?: string | object | undefined;
     /** The time at the start. Default: now. */
     readonly time?: Date | undefined;
-    /** The value of `step.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
+    /** The value of `step.node` and `activity.node`, such as an object with a fake `put`. Without it, each use of `step.node` fails the step. */
     readonly node?: Partial<ClusterMember> | undefined;
 }
 /** An actor whose state, alarm and time are in memory. Its steps run one at a time, and their signals never abort. */
@@ -164,6 +191,35 @@ interface OfflineActor<State, Methods> extends PassingTime {
      * await auction.with({ id: "event-1" }).bid("ann", 10);
      */
     with(options: SendToOwnerOptions): ActorCalls<Methods>;
+    /**
+     * The unfinished activities, oldest first. None begins by itself, and none times out. If a step cancels one that does not run,
+     * its `failed` follows at once.
+     */
+    readonly activities: readonly OfflineActivity[];
+    /**
+     * Makes one attempt with the activity's `run`, and then runs `done` or `failed` if that is due. If one of those has thrown
+     * before, only that step is retried. `which` is an id or a name, and the default is the oldest activity. Calls go on meanwhile,
+     * so one can cancel the attempt. Throws `not_found`, and `handler_failed` if the attempt or the step has failed.
+     *
+     * @example
+     * await auction.runActivity("charge");
+     */
+    runActivity(which?: string): Promise<void>;
+    /**
+     * Like `runActivity`, as if `run` had returned this result.
+     *
+     * @example
+     * await auction.finishActivity("charge", { receipt: "r-1" });
+     */
+    finishActivity(which: string, result?: unknown): Promise<void>;
+    /**
+     * Like `runActivity`, as if `run` had thrown this error, which the call does not throw. `failed` follows after a `Rejected`, and
+     * after the last attempt.
+     *
+     * @example
+     * await auction.failActivity("charge", new Rejected("declined"));
+     */
+    failActivity(which: string, error: unknown): Promise<void>;
 }
 /**
  * Returns an actor for unit tests, which needs no node. Its calls, results and state pass through JSON, as on a node.
@@ -271,4 +327,4 @@ interface TestNode extends AsyncDisposable {
 declare function startNode(options?: TestNodeOptions): Promise<TestNode>;
 
 export { offlineActor, offlineKey, runQueuedCall, startNode };
-export type { OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };
+export type { OfflineActivity, OfflineActor, OfflineActorOptions, OfflineKey, OfflineKeyOptions, TestNode, TestNodeOptions };

@@ -368,7 +368,8 @@ export class RemoteCluster implements ConnectedClient {
     return (key, id, options) =>
       this.call(async () => {
         checkArguments(method, { key, id }, options, OPTIONS_OF.call);
-        return (await this.parts.client.changeActivity({ key, id, action }, callOf(options))).changed;
+        return (await this.parts.client.changeActivity({ key, id, action }, callOf(options)))
+          .changed;
       });
   }
 

@@ -39,6 +39,8 @@ export class ProgramHandlers implements Disposable {
   readonly handlers: Required<Pick<NodeConfig, HandlerName | "stepRunner">>;
   readonly activities: readonly OfferedActivity[];
   readonly work = new ProgramWork();
+  /** Returns the value of each context's `node`. */
+  readonly node = (): HedgerowNode => this.#requireStarted().node;
   #started: StartedNode | null = null;
   readonly #startEnded = Promise.withResolvers<void>();
   readonly #paced: PacedHandlers;
@@ -49,7 +51,7 @@ export class ProgramHandlers implements Disposable {
     logger: Logger,
   ) {
     const { onSend, onBroadcast, onKey, keyStates, actors } = options;
-    const node = () => this.#requireStarted().node;
+    const { node } = this;
     const paced = new PacedHandlers(clock);
     const runner =
       (keyStates ?? actors) &&
@@ -106,7 +108,7 @@ export class ProgramHandlers implements Disposable {
     const { prefixes } = runner;
     return {
       prefixes,
-      process: { name: `${hostname()}/${process.pid}`, isCallback: false },
+      process: { name: programName(), isCallback: false },
       versionOf: (prefix) => runner.versionOf(prefix),
       alarmTimeoutMs: (prefix) => runner.alarmTimeoutMs(prefix),
       namedAlarms: (prefix) => runner.namedAlarms(prefix),
@@ -136,4 +138,9 @@ export class ProgramHandlers implements Disposable {
     if (lease === null) throw new RelayError(notLeaderError("send: this node does not lead"));
     return { name: lockRowName(config.lockName), token: String(lease.token) };
   }
+}
+
+/** Name of the library's process for operators. */
+export function programName(): string {
+  return `${hostname()}/${process.pid}`;
 }

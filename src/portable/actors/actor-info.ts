@@ -1,5 +1,11 @@
 import { durationMs, timestampDate } from "@bufbuild/protobuf/wkt";
-import type { ActivityInfo, ActorInfo, AlarmInfo, QueuedCallInfo, StepInfo } from "../../api/actor-inspector.ts";
+import type {
+  ActivityInfo,
+  ActorInfo,
+  AlarmInfo,
+  QueuedCallInfo,
+  StepInfo,
+} from "../../api/actor-inspector.ts";
 import { usageError } from "../../errors.ts";
 import {
   type ActivityStatus,

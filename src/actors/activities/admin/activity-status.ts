@@ -41,7 +41,7 @@ export function activityStatusOf(
     attempts,
     error: truncate(next.error ?? attemptError ?? "", MAX_ERROR_CHARACTERS),
     isCanceled: activity.canceled === true,
-    worker: running && viewer.seesWorkerOf(key) ? truncate(running.worker, MAX_NAME_BYTES) : "",
+    worker: running && viewer.seesWorkerOf(key) ? truncate(running.process, MAX_NAME_BYTES) : "",
     isLate: running === undefined && isOverdue(next, now),
     outcome: outcome?.kind ?? "",
     cause: phase === "failed" ? failureCauseOf(activity) : "",

@@ -1,5 +1,5 @@
 import type { ClientMemory } from "../../concurrency/client-memory.ts";
-import { HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { ActorService, HedgerowService, RunService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type BodyMeter, SMALL_BODY_BYTES, tooLargeError } from "../../rpc/read-body.ts";
 import { pathOf } from "../../rpc/server.ts";
 import { isOpen } from "../access/access.ts";
@@ -10,7 +10,9 @@ const LARGE_BYTES = 512 * 1024;
 const WITH_RENEWALS: ReadonlySet<string> = new Set(
   [HedgerowService.method.batchClaims, RunService.method.renewRuns].map(pathOf),
 );
-const RESULTS = pathOf(HedgerowService.method.finishDeliveries);
+const RESULTS: ReadonlySet<string> = new Set(
+  [HedgerowService.method.finishDeliveries, ActorService.method.finishActivities].map(pathOf),
+);
 
 /** Bytes of the arriving requests, by kind. So neither large requests nor those of other methods keep out a batch of renewals. */
 export type ArrivingBytes = Record<"claims" | "medium" | "large", number>;
@@ -39,9 +41,9 @@ export class ArrivalMeter implements BodyMeter {
     this.#setBytes(length);
   }
 
-  /** A node that is not a worker's home holds its results until the home has them. */
+  /** A node holds a worker's results until its home or the database has them. */
   onBodyReceived(): void {
-    if (this.path !== RESULTS) this.release();
+    if (!RESULTS.has(this.path)) this.release();
   }
 
   release(): void {

@@ -100,6 +100,23 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     others: "callers validUntil",
     request: (key) => ({ key }),
   },
+  acquireActivities: {
+    names: { "offers.prefix": "write prefix" },
+    others: `worker process sequence failedSequences knownCanceled wait offers.capacity ${within(
+      "offers.handler",
+      "name attempts firstPauseMs longestPauseMs timeoutMs",
+    )}`,
+    request: (prefix) => ({ offers: [{ prefix }] }),
+  },
+  // The node refuses a key that is not under the prefix.
+  finishActivities: {
+    names: { "attempts.prefix": "write prefix" },
+    others: within(
+      "attempts",
+      "key id token result failure rejection.code rejection.text interrupted refused crashed",
+    ),
+    request: (prefix) => ({ attempts: [{ prefix }] }),
+  },
   changeActivity: {
     names: { key: "write" },
     others: "id action",

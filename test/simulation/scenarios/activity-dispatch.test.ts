@@ -249,6 +249,16 @@ test("an activity of an actor's former life never begins", () => {
   expect(story.row(id)).toBeUndefined();
 });
 
+test("an activity that an import holds neither begins nor is purged before its time", () => {
+  const story = new DispatchStory();
+  const heldUntil = Math.ceil(story.wallMs) + 8_000;
+  const [early = ""] = story.start(1, { life: "imported", heldUntil }, "games/2");
+  const [id] = story.start(1, { heldUntil });
+  expect(story.value(story.poll()).attempts).toEqual([]);
+  expect(story.row(early, "games/2")).toBeDefined();
+  expect(story.take().id).toBe(id!);
+});
+
 test("the counts tell activities without a worker from those whose workers are full", () => {
   const story = new DispatchStory();
   story.start(3);

@@ -163,9 +163,10 @@ export class ActivityTable {
     const { running, ending, life, canceled = false, blamed = 0 } = activity;
     const { at, attempts } = ending ?? activity;
     const list = running !== undefined || at === undefined ? null : listOf(activity);
-    const inMs = (at ?? 0) - clock.wallMicros() / 1e3;
+    const wallMs = clock.wallMicros() / 1e3;
     // A first attempt is due at once, even if the clock of the node that has stored it is ahead.
-    const dueInMs = attempts === undefined && !ending?.unhandled ? Math.min(0, inMs) : inMs;
+    const ownAt = attempts === undefined ? Math.min(wallMs, at ?? 0) : (at ?? 0);
+    const dueInMs = Math.max(ownAt, activity.heldUntil ?? 0) - wallMs;
     const isDue = list !== null && dueInMs <= 0;
     return {
       key,

@@ -62,9 +62,6 @@ export class AttemptStarter {
       activity.hasInputRow ? rows.readInput(activity, {}) : null,
     ]);
     if (row?.timestamp !== activity.timestamp) {
-      // A promoted replica may have an older version than the tracked one.
-      if (row !== null && activity.stage !== "removed" && row.timestamp < activity.timestamp)
-        table.delete(activity);
       applyRow(table, activity, row);
       return null;
     }

@@ -28,8 +28,10 @@ export function applyRow(
   activity: TrackedActivity,
   row: ActivityVersion | null,
 ): void {
-  if (row === null) table.delete(activity);
-  else table.apply(activity, row);
+  // A promoted replica may have an older version than the tracked one.
+  const isLost = row !== null && activity.stage !== "removed" && row.timestamp < activity.timestamp;
+  if (row === null || isLost) table.delete(activity);
+  if (row !== null) table.apply(activity, row);
 }
 
 export function attemptOf({ queue, key, id }: TrackedActivity, token: string): AttemptName {

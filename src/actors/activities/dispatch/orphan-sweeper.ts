@@ -1,6 +1,7 @@
 import { sleep } from "../../../runtime/operation.ts";
 import { STATE_GRACE_MS } from "../../alarms/alarm-sweep.ts";
-import type { DispatchParts } from "./dispatch-parts.ts";
+import { isHeld } from "../stored-activity.ts";
+import { applyRow, type DispatchParts } from "./dispatch-parts.ts";
 import type { TrackedActivity } from "./tracked-activity.ts";
 
 /** Maximum keys that are checked at once. */
@@ -65,12 +66,17 @@ export class OrphanSweeper {
   }
 
   async #purge(activity: TrackedActivity): Promise<void> {
-    const { table, rows, locks } = this.parts;
+    const { runtime, table, rows, locks } = this.parts;
     // The marker also goes with an actor's last activity, whose tombstone the watch may not have reported yet.
     const row = await rows.read(activity, {});
-    if (row !== null && row.activity.life !== activity.life) return;
-    if (row?.activity.running) await locks.revoke(activity, row.activity.running.token);
-    if (row !== null) await rows.purge(activity, {});
+    if (row?.timestamp !== activity.timestamp) {
+      applyRow(table, activity, row);
+      if (row !== null) this.#suspected.add(activity.key); // the marker may have changed too
+      return;
+    }
+    if (isHeld(row.activity, runtime.clock.wallMicros() / 1e3)) return;
+    if (row.activity.running) await locks.revoke(activity, row.activity.running.token);
+    await rows.purge(activity, {});
     table.delete(activity);
   }
 }

@@ -9,7 +9,7 @@ export class AttemptBudget {
   #attemptsAtOnce = 0;
   #lastMs = -Infinity;
 
-  /** Counts an attempt of the alarm with this title at this time. Throws `RangeError` beyond the limits. */
+  /** Counts an attempt of the alarm or activity with this title at this time. Throws `RangeError` beyond the limits. */
   spend(title: string, timeMs: number): void {
     this.#attemptsAtOnce = timeMs > this.#lastMs ? 1 : this.#attemptsAtOnce + 1;
     this.#lastMs = timeMs;

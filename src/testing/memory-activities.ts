@@ -6,7 +6,7 @@ import {
   type StoredActivity,
   stoppedActivity,
 } from "../actors/activities/stored-activity.ts";
-import { isExhausted } from "../actors/alarms/attempts/alarm-retries.ts";
+import { isExhausted, pauseAfter } from "../actors/alarms/attempts/alarm-retries.ts";
 import type { Activity } from "../api/activities.ts";
 import type { ActivityInfo } from "../api/actor-inspector.ts";
 import type { EndedActivity, StepOutcome } from "../api/step-runner.ts";
@@ -16,6 +16,8 @@ import type { OfferedActivity } from "../portable/activities/running-attempt.ts"
 import { ACTIVITY_LOCKS, MAX_ACTOR_ACTIVITIES } from "../portable/actors/activity-limits.ts";
 import { addNode } from "../portable/messages/handler-node.ts";
 
+import type { OfflineClock } from "./offline-clock.ts";
+
 /** An unfinished activity of an offline actor. */
 export interface OfflineActivity extends Pick<
   ActivityInfo,
@@ -23,6 +25,8 @@ export interface OfflineActivity extends Pick<
 > {
   readonly input: unknown;
 }
+
+const END_RETRIES = { attempts: Infinity, firstPauseMs: 1_000, longestPauseMs: 600_000 };
 
 /** Takes the place of an activity's `run` in one attempt. */
 export type AttemptBody = () => unknown;
@@ -35,7 +39,7 @@ interface MemoryActivity {
   attempt: AbortController | null;
 }
 
-/** The unfinished activities of an offline actor, under a node's rules. No time passes for them. */
+/** The unfinished activities of an offline actor, under a node's rules. */
 export class MemoryActivities {
   readonly #byId = new Map<string, MemoryActivity>();
   #tokens = 0;
@@ -44,6 +48,7 @@ export class MemoryActivities {
     private readonly key: string,
     private readonly offered: readonly OfferedActivity[],
     private readonly node: unknown,
+    private readonly clock: OfflineClock,
   ) {}
 
   /** Oldest first. */
@@ -54,7 +59,7 @@ export class MemoryActivities {
       input: JSON.parse(stored.input ?? "null"),
       phase: attempt === null ? phaseOf(stored) : "running",
       attempts: stored.attempts ?? 0,
-      error: stored.error || null,
+      error: stored.ending?.error || stored.error || null,
       isCanceled: stored.canceled === true,
     }));
   }
@@ -66,6 +71,25 @@ export class MemoryActivities {
     const named = which === undefined ? "" : ` ${JSON.stringify(which)}`;
     const problem = `the actor ${JSON.stringify(this.key)} has no activity${named} that waits`;
     throw new HedgerowError("not_found", `${problem}: call a method that starts one`);
+  }
+
+  /** The activity whose next attempt or step is due first, with that time. */
+  firstDue(): { readonly id: string; readonly name: string; readonly at: number } | undefined {
+    let first: ReturnType<MemoryActivities["firstDue"]>;
+    for (const { id, stored, attempt } of this.#byId.values()) {
+      const { at } = stored.ending ?? stored;
+      if (attempt === null && at !== undefined && at < (first?.at ?? Infinity))
+        first = { id, name: stored.name, at };
+    }
+    return first;
+  }
+
+  /** Counts a failed `done` or `failed`. The pause has no jitter. */
+  countFailedEnd(id: string, error: unknown): void {
+    const activity = this.#byId.get(id) as MemoryActivity;
+    const attempts = (activity.stored.ending?.attempts ?? 0) + 1;
+    const at = this.clock.nowMs() + pauseAfter(END_RETRIES, attempts, 0);
+    activity.stored = { ...activity.stored, ending: { at, attempts, error: messageOf(error) } };
   }
 
   hasOutcome(id: string): boolean {
@@ -98,7 +122,7 @@ export class MemoryActivities {
       activity.stored = endedActivity(activity.stored, { kind: "result", result }, 0);
       return null;
     } catch (error) {
-      activity.stored = afterFailure(activity, error);
+      activity.stored = afterFailure(activity, error, this.clock.nowMs());
       return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
     } finally {
       activity.attempt = null;
@@ -151,13 +175,17 @@ export class MemoryActivities {
   }
 }
 
-function afterFailure({ stored, offered }: MemoryActivity, thrown: unknown): StoredActivity {
+function afterFailure(
+  { stored, offered }: MemoryActivity,
+  thrown: unknown,
+  now: number,
+): StoredActivity {
   const rejection = rejectionIn(thrown);
   const failed = { ...stored, error: rejection?.text ?? messageOf(thrown) };
   if (stored.canceled) return endedActivity(failed, { kind: "canceled" }, 0);
   if (rejection !== null)
     return endedActivity(failed, { kind: "rejected", code: rejection.code }, 0);
-  return isExhausted(offered.declared.policy, failed)
-    ? endedActivity(failed, { kind: "exhausted" }, 0)
-    : failed;
+  const { policy } = offered.declared;
+  if (isExhausted(policy, failed)) return endedActivity(failed, { kind: "exhausted" }, 0);
+  return { ...failed, at: now + pauseAfter(policy, stored.attempts ?? 1, 0) };
 }

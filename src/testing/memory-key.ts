@@ -28,6 +28,13 @@ export interface MemoryKeyOptions {
 
 const RANDOM = webRandom();
 
+interface DueWork {
+  readonly kind: "alarm" | "activity";
+  readonly name: string;
+  readonly at: number;
+  run(): Promise<void>;
+}
+
 type Order = "due alarm first" | "ignore alarm";
 
 /** Does the owner's part of each step, for `offlineKey` and `offlineActor`. */
@@ -52,7 +59,7 @@ export class MemoryKey {
       random: RANDOM,
       logger: stderrLogger,
     });
-    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node);
+    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node, clock);
   }
 
   alarmOf(name = PLAIN): MemoryAlarm | null {
@@ -96,26 +103,32 @@ export class MemoryKey {
     });
   }
 
-  /** Fires each alarm at its own time, with its retries. Logs each different failure once. */
-  passTime(ms: number): Promise<void> {
+  /** Fires each alarm at its own time, with its retries, and so runs the activities if asked. Logs each different failure once. */
+  passTime(ms: number, runsActivities = false): Promise<void> {
     const { key, clock } = this.options;
-    return this.#inTurn(async () => {
+    const pass = async () => {
       const endMs = clock.timeAfter("passTime", ms);
       clock.advance(0); // the time stands still from now on
       const budget = new AttemptBudget();
       const logged = new Set<string>();
-      for (let alarm = this.#nextAlarm(endMs); alarm; alarm = this.#nextAlarm(endMs)) {
-        const { name, at } = alarm;
+      for (
+        let due = this.#nextDue(endMs, runsActivities);
+        due;
+        due = this.#nextDue(endMs, runsActivities)
+      ) {
+        const { kind, name, at } = due;
         const named = name === PLAIN ? "" : ` ${JSON.stringify(name)}`;
-        budget.spend(`the alarm${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
-        await this.#ring(alarm).catch((error: unknown) => {
-          const failure = `${name} ${messageOf(error)}`;
-          if (!logged.has(failure)) this.#logFailure(name, error);
+        budget.spend(`the ${kind}${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
+        await due.run().catch((error: unknown) => {
+          const failure = `${kind} ${name} ${messageOf(error)}`;
+          if (!logged.has(failure)) this.#logFailure(name, error, kind);
           logged.add(failure);
         });
       }
       clock.reach(endMs);
-    });
+    };
+    // An activity may call its own actor, so it must hold no turn.
+    return runsActivities ? this.#lastStep.then(pass) : this.#inTurn(pass);
   }
 
   /**
@@ -141,7 +154,13 @@ export class MemoryKey {
 
   async #endActivity(id: string): Promise<void> {
     const ended = this.activities.endOf(id);
-    if (ended !== null) this.#commit(await this.#callHandler(new Uint8Array(), null, ended), id);
+    if (ended === null) return;
+    try {
+      this.#commit(await this.#callHandler(new Uint8Array(), null, ended), id);
+    } catch (error) {
+      this.activities.countFailedEnd(id, error);
+      throw error;
+    }
   }
 
   /** Runs `failed` for the canceled activities. The step that has canceled them never gets its errors. */
@@ -155,9 +174,21 @@ export class MemoryKey {
     }
   }
 
-  #nextAlarm(endMs: number): MemoryAlarm | undefined {
+  #nextDue(endMs: number, runsActivities: boolean): DueWork | undefined {
     this.#alarms.applyPauses();
-    return this.#alarms.inOrder().find(({ at }) => at <= endMs);
+    const alarm = this.#alarms.inOrder().find(({ at }) => at <= endMs);
+    const activity = runsActivities ? this.activities.firstDue() : undefined;
+    if (activity !== undefined && activity.at <= (alarm?.at ?? endMs)) {
+      this.options.clock.reach(activity.at);
+      return {
+        ...activity,
+        kind: "activity",
+        run: () => this.attemptActivity(activity.id).then(throwFailure),
+      };
+    }
+    if (alarm === undefined) return undefined;
+    const ring = () => this.#ring(alarm);
+    return { ...alarm, kind: "alarm", run: runsActivities ? () => this.#inTurn(ring) : ring };
   }
 
   async #ringDueAlarms(): Promise<void> {
@@ -170,9 +201,9 @@ export class MemoryKey {
     }
   }
 
-  #logFailure(name: string, error: unknown): void {
+  #logFailure(name: string, error: unknown, kind: DueWork["kind"] = "alarm"): void {
     const fields = { key: this.options.key, ...(name !== PLAIN && { name }) };
-    stderrLogger.warn("a due alarm has failed", { ...fields, ...errorFields(error) });
+    stderrLogger.warn(`a due ${kind} has failed`, { ...fields, ...errorFields(error) });
   }
 
   async #ring(alarm: MemoryAlarm): Promise<void> {
@@ -268,4 +299,10 @@ function missingNode(): object {
     );
   };
   return new Proxy({}, { get });
+}
+
+/** Throws the result of `attemptActivity` as a caller's error. */
+export function throwFailure(failure: { readonly error: unknown } | null): void {
+  if (failure === null) return;
+  throw new HedgerowError("handler_failed", messageOf(failure.error), { cause: failure.error });
 }

@@ -1,8 +1,8 @@
 import type { ActorCalls, CallableActor, QueuedCall } from "../api/actor-handles.ts";
 import { checkOwnerCall } from "../api/checks/arguments.ts";
 import type { SendToOwnerOptions } from "../api/messages.ts";
-import { type ClusterMember, HedgerowError } from "../client/node.ts";
-import { messageOf, usageError } from "../errors.ts";
+import type { ClusterMember } from "../client/node.ts";
+import { usageError } from "../errors.ts";
 import { stderrLogger } from "../observe/format.ts";
 import { actorCalls, actorKey, sendCall, warningsOf } from "../portable/actors/actor-handle.ts";
 import { type CallId, callIdOf } from "../portable/actors/call-id.ts";
@@ -11,7 +11,7 @@ import { checkOptionNames } from "../portable/actors/option-names.ts";
 import { faithfulJson } from "../portable/values/faithful-json.ts";
 import { checkedStateJson, withVersion } from "../portable/values/state-json.ts";
 import type { OfflineActivity } from "./memory-activities.ts";
-import { MemoryKey } from "./memory-key.ts";
+import { MemoryKey, throwFailure } from "./memory-key.ts";
 import { OfflineClock } from "./offline-clock.ts";
 import type { PassingTime } from "./offline-key.ts";
 
@@ -74,10 +74,18 @@ export interface OfflineActor<State, Methods> extends PassingTime {
    */
   with(options: SendToOwnerOptions): ActorCalls<Methods>;
   /**
-   * The unfinished activities, oldest first. None begins by itself, and none times out. If a step cancels one that does not run,
+   * The unfinished activities, oldest first. None begins unless the test runs it, and none times out. If a step cancels one that does not run,
    * its `failed` follows at once.
    */
   readonly activities: readonly OfflineActivity[];
+  /**
+   * Lets time pass, and fires each alarm at its own time, with its retries. A failed attempt is only logged. With
+   * `runActivities` each activity runs too, with its retries, and takes no time.
+   *
+   * @example
+   * await auction.passTime(3_600_000, { runActivities: true });
+   */
+  passTime(ms: number, options?: { readonly runActivities?: boolean | undefined }): Promise<void>;
   /**
    * Makes one attempt with the activity's `run`, and then runs `done` or `failed` if that is due. If one of those has thrown
    * before, only that step is retried. `which` is an id or a name, and the default is the oldest activity. Calls go on meanwhile,
@@ -160,7 +168,7 @@ export function offlineActor<State extends object, Methods>(
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
-    passTime: (ms) => memory.passTime(ms),
+    passTime: (ms, passing) => memory.passTime(ms, passing?.runActivities),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name),
     get activities() {
@@ -200,11 +208,6 @@ export async function runQueuedCall<State, Methods>(
     throw usageError(`runQueuedCall: ${problem}: give offlineActor the same actor and id`);
   }
   await sendCall(key, message, receiver.send);
-}
-
-function throwFailure(failure: { readonly error: unknown } | null): void {
-  if (failure === null) return;
-  throw new HedgerowError("handler_failed", messageOf(failure.error), { cause: failure.error });
 }
 
 function storedOf({ state, stored }: OfflineActorOptions<object>, version: number): string | null {

@@ -465,9 +465,6 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
-// src/testing/offline-actor.ts
-var import_node4 = require("#client");
-
 // src/observe/format.ts
 function withFields(message, fields) {
   const head = oneLine(message);
@@ -2692,16 +2689,20 @@ function pauseAfter(policy, attempt, random) {
 
 // src/testing/memory-activities.ts
 var import_node = require("#client");
+var END_RETRIES = { attempts: Infinity, firstPauseMs: 1000, longestPauseMs: 600000 };
+
 class MemoryActivities {
   key;
   offered;
   node;
+  clock;
   #byId = new Map;
   #tokens = 0;
-  constructor(key, offered, node) {
+  constructor(key, offered, node, clock) {
     this.key = key;
     this.offered = offered;
     this.node = node;
+    this.clock = clock;
   }
   list() {
     return Array.from(this.#byId.values(), ({ id, stored, attempt }) => ({
@@ -2710,7 +2711,7 @@ class MemoryActivities {
       input: JSON.parse(stored.input ?? "null"),
       phase: attempt === null ? phaseOf(stored) : "running",
       attempts: stored.attempts ?? 0,
-      error: stored.error || null,
+      error: stored.ending?.error || stored.error || null,
       isCanceled: stored.canceled === true
     }));
   }
@@ -2721,6 +2722,21 @@ class MemoryActivities {
     const named = which === undefined ? "" : ` ${JSON.stringify(which)}`;
     const problem = `the actor ${JSON.stringify(this.key)} has no activity${named} that waits`;
     throw new import_node.HedgerowError("not_found", `${problem}: call a method that starts one`);
+  }
+  firstDue() {
+    let first;
+    for (const { id, stored, attempt } of this.#byId.values()) {
+      const { at } = stored.ending ?? stored;
+      if (attempt === null && at !== undefined && at < (first?.at ?? Infinity))
+        first = { id, name: stored.name, at };
+    }
+    return first;
+  }
+  countFailedEnd(id, error) {
+    const activity = this.#byId.get(id);
+    const attempts = (activity.stored.ending?.attempts ?? 0) + 1;
+    const at = this.clock.nowMs() + pauseAfter(END_RETRIES, attempts, 0);
+    activity.stored = { ...activity.stored, ending: { at, attempts, error: messageOf(error) } };
   }
   hasOutcome(id) {
     return this.#byId.get(id)?.stored.outcome !== undefined;
@@ -2748,7 +2764,7 @@ class MemoryActivities {
       activity.stored = endedActivity(activity.stored, { kind: "result", result }, 0);
       return null;
     } catch (error) {
-      activity.stored = afterFailure(activity, error);
+      activity.stored = afterFailure(activity, error, this.clock.nowMs());
       return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
     } finally {
       activity.attempt = null;
@@ -2800,14 +2816,17 @@ class MemoryActivities {
     attempt?.abort(new import_node.HedgerowError("canceled", "the activity was canceled"));
   }
 }
-function afterFailure({ stored, offered }, thrown) {
+function afterFailure({ stored, offered }, thrown, now) {
   const rejection = rejectionIn(thrown);
   const failed = { ...stored, error: rejection?.text ?? messageOf(thrown) };
   if (stored.canceled)
     return endedActivity(failed, { kind: "canceled" }, 0);
   if (rejection !== null)
     return endedActivity(failed, { kind: "rejected", code: rejection.code }, 0);
-  return isExhausted(offered.declared.policy, failed) ? endedActivity(failed, { kind: "exhausted" }, 0) : failed;
+  const { policy } = offered.declared;
+  if (isExhausted(policy, failed))
+    return endedActivity(failed, { kind: "exhausted" }, 0);
+  return { ...failed, at: now + pauseAfter(policy, stored.attempts ?? 1, 0) };
 }
 
 // src/testing/memory-alarms.ts
@@ -3009,7 +3028,7 @@ class MemoryKey {
       random: RANDOM,
       logger: stderrLogger
     });
-    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node);
+    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node, clock);
   }
   alarmOf(name = PLAIN) {
     return this.#alarms.get(name);
@@ -3042,26 +3061,27 @@ class MemoryKey {
       throw new import_node3.HedgerowError("not_found", `${problem}: send a message that sets one`);
     });
   }
-  passTime(ms) {
+  passTime(ms, runsActivities = false) {
     const { key, clock } = this.options;
-    return this.#inTurn(async () => {
+    const pass = async () => {
       const endMs = clock.timeAfter("passTime", ms);
       clock.advance(0);
       const budget = new AttemptBudget;
       const logged = new Set;
-      for (let alarm = this.#nextAlarm(endMs);alarm; alarm = this.#nextAlarm(endMs)) {
-        const { name, at } = alarm;
+      for (let due = this.#nextDue(endMs, runsActivities);due; due = this.#nextDue(endMs, runsActivities)) {
+        const { kind, name, at } = due;
         const named = name === PLAIN ? "" : ` ${JSON.stringify(name)}`;
-        budget.spend(`the alarm${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
-        await this.#ring(alarm).catch((error) => {
-          const failure = `${name} ${messageOf(error)}`;
+        budget.spend(`the ${kind}${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
+        await due.run().catch((error) => {
+          const failure = `${kind} ${name} ${messageOf(error)}`;
           if (!logged.has(failure))
-            this.#logFailure(name, error);
+            this.#logFailure(name, error, kind);
           logged.add(failure);
         });
       }
       clock.reach(endMs);
-    });
+    };
+    return runsActivities ? this.#lastStep.then(pass) : this.#inTurn(pass);
   }
   async attemptActivity(which, body) {
     const { id, attempt } = await this.#inTurn(async () => {
@@ -3077,8 +3097,14 @@ class MemoryKey {
   }
   async #endActivity(id) {
     const ended = this.activities.endOf(id);
-    if (ended !== null)
+    if (ended === null)
+      return;
+    try {
       this.#commit(await this.#callHandler(new Uint8Array, null, ended), id);
+    } catch (error) {
+      this.activities.countFailedEnd(id, error);
+      throw error;
+    }
   }
   async #endCanceled() {
     for (const id of [...this.#canceled]) {
@@ -3089,9 +3115,18 @@ class MemoryKey {
       });
     }
   }
-  #nextAlarm(endMs) {
+  #nextDue(endMs, runsActivities) {
     this.#alarms.applyPauses();
-    return this.#alarms.inOrder().find(({ at }) => at <= endMs);
+    const alarm = this.#alarms.inOrder().find(({ at }) => at <= endMs);
+    const activity = runsActivities ? this.activities.firstDue() : undefined;
+    if (activity !== undefined && activity.at <= (alarm?.at ?? endMs)) {
+      this.options.clock.reach(activity.at);
+      return { ...activity, kind: "activity", run: () => this.attemptActivity(activity.id).then(throwFailure) };
+    }
+    if (alarm === undefined)
+      return;
+    const ring = () => this.#ring(alarm);
+    return { ...alarm, kind: "alarm", run: runsActivities ? () => this.#inTurn(ring) : ring };
   }
   async #ringDueAlarms() {
     const { clock } = this.options;
@@ -3103,9 +3138,9 @@ class MemoryKey {
       await this.#ring(alarm).catch((error) => this.#logFailure(name, error));
     }
   }
-  #logFailure(name, error) {
+  #logFailure(name, error, kind = "alarm") {
     const fields = { key: this.options.key, ...name !== PLAIN && { name } };
-    stderrLogger.warn("a due alarm has failed", { ...fields, ...errorFields(error) });
+    stderrLogger.warn(`a due ${kind} has failed`, { ...fields, ...errorFields(error) });
   }
   async #ring(alarm) {
     this.options.clock.reach(alarm.at);
@@ -3188,6 +3223,11 @@ function missingNode() {
   };
   return new Proxy({}, { get });
 }
+function throwFailure(failure) {
+  if (failure === null)
+    return;
+  throw new import_node3.HedgerowError("handler_failed", messageOf(failure.error), { cause: failure.error });
+}
 
 // src/testing/offline-clock.ts
 class OfflineClock {
@@ -3261,7 +3301,7 @@ function offlineActor(declaration, options = {}) {
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
-    passTime: (ms) => memory.passTime(ms),
+    passTime: (ms, passing) => memory.passTime(ms, passing?.runActivities),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name),
     get activities() {
@@ -3286,11 +3326,6 @@ async function runQueuedCall(actor, call) {
     throw usageError(`runQueuedCall: ${problem}: give offlineActor the same actor and id`);
   }
   await sendCall(key, message, receiver.send);
-}
-function throwFailure(failure) {
-  if (failure === null)
-    return;
-  throw new import_node4.HedgerowError("handler_failed", messageOf(failure.error), { cause: failure.error });
 }
 function storedOf({ state, stored }, version) {
   if (state !== undefined && stored !== undefined)
@@ -3343,7 +3378,7 @@ function offlineKey(handlers, options = {}) {
   };
 }
 // src/testing/start-node.ts
-var import_node6 = require("#client");
+var import_node5 = require("#client");
 
 // src/testing/find-command.ts
 var import_node_fs = require("node:fs");
@@ -3407,7 +3442,7 @@ function isProgram(path) {
 // src/testing/test-node-call.ts
 var import_node_http = require("node:http");
 var import_consumers = require("node:stream/consumers");
-var import_node5 = require("#client");
+var import_node4 = require("#client");
 async function callTestNode(address, route, argument = "") {
   const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
   const response = await new Promise((resolve, reject) => {
@@ -3419,9 +3454,9 @@ async function callTestNode(address, route, argument = "") {
   const { code, message, details } = body;
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute)
-    throw new import_node5.HedgerowError(code, message);
+    throw new import_node4.HedgerowError(code, message);
   const problem = "the command hedgerow lacks this call";
-  throw new import_node5.HedgerowError("not_supported", `${problem}: install the client's release`);
+  throw new import_node4.HedgerowError("not_supported", `${problem}: install the client's release`);
 }
 
 // src/testing/test-node-process.ts
@@ -3480,13 +3515,13 @@ async function startNode(options = {}) {
   const { flags, env } = withHiddenPassword(flagsOf(options), process.env);
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
   const address = await child.ready();
-  const client = import_node6.connect(address);
+  const client = import_node5.connect(address);
   const stop = () => client.close().finally(() => child.stop());
   return {
     address,
     client,
     async revokeLock(name) {
-      await import_node6.createClient({ addresses: address }).revokeLock({ name });
+      await import_node5.createClient({ addresses: address }).revokeLock({ name });
     },
     async revokeLeadership() {
       await callTestNode(address, "revoke-leadership");
@@ -3512,7 +3547,7 @@ async function startNode(options = {}) {
       if (run !== undefined)
         return run;
       const problem = `the run has left the history of ${JSON.stringify(name)}`;
-      throw new import_node6.HedgerowError("not_found", `${problem}: do not delete the schedule meanwhile`);
+      throw new import_node5.HedgerowError("not_found", `${problem}: do not delete the schedule meanwhile`);
     },
     stop,
     [Symbol.asyncDispose]: stop

@@ -192,10 +192,20 @@ interface OfflineActor<State, Methods> extends PassingTime {
      */
     with(options: SendToOwnerOptions): ActorCalls<Methods>;
     /**
-     * The unfinished activities, oldest first. None begins by itself, and none times out. If a step cancels one that does not run,
+     * The unfinished activities, oldest first. None begins unless the test runs it, and none times out. If a step cancels one that does not run,
      * its `failed` follows at once.
      */
     readonly activities: readonly OfflineActivity[];
+    /**
+     * Lets time pass, and fires each alarm at its own time, with its retries. A failed attempt is only logged. With
+     * `runActivities` each activity runs too, with its retries, and takes no time.
+     *
+     * @example
+     * await auction.passTime(3_600_000, { runActivities: true });
+     */
+    passTime(ms: number, options?: {
+        readonly runActivities?: boolean | undefined;
+    }): Promise<void>;
     /**
      * Makes one attempt with the activity's `run`, and then runs `done` or `failed` if that is due. If one of those has thrown
      * before, only that step is retried. `which` is an id or a name, and the default is the oldest activity. Calls go on meanwhile,

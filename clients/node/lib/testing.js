@@ -421,9 +421,6 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
-// src/testing/offline-actor.ts
-import { HedgerowError as HedgerowError5 } from "#client";
-
 // src/observe/format.ts
 function withFields(message, fields) {
   const head = oneLine(message);
@@ -2648,16 +2645,20 @@ function pauseAfter(policy, attempt, random) {
 
 // src/testing/memory-activities.ts
 import { HedgerowError as HedgerowError2 } from "#client";
+var END_RETRIES = { attempts: Infinity, firstPauseMs: 1000, longestPauseMs: 600000 };
+
 class MemoryActivities {
   key;
   offered;
   node;
+  clock;
   #byId = new Map;
   #tokens = 0;
-  constructor(key, offered, node) {
+  constructor(key, offered, node, clock) {
     this.key = key;
     this.offered = offered;
     this.node = node;
+    this.clock = clock;
   }
   list() {
     return Array.from(this.#byId.values(), ({ id, stored, attempt }) => ({
@@ -2666,7 +2667,7 @@ class MemoryActivities {
       input: JSON.parse(stored.input ?? "null"),
       phase: attempt === null ? phaseOf(stored) : "running",
       attempts: stored.attempts ?? 0,
-      error: stored.error || null,
+      error: stored.ending?.error || stored.error || null,
       isCanceled: stored.canceled === true
     }));
   }
@@ -2677,6 +2678,21 @@ class MemoryActivities {
     const named = which === undefined ? "" : ` ${JSON.stringify(which)}`;
     const problem = `the actor ${JSON.stringify(this.key)} has no activity${named} that waits`;
     throw new HedgerowError2("not_found", `${problem}: call a method that starts one`);
+  }
+  firstDue() {
+    let first;
+    for (const { id, stored, attempt } of this.#byId.values()) {
+      const { at } = stored.ending ?? stored;
+      if (attempt === null && at !== undefined && at < (first?.at ?? Infinity))
+        first = { id, name: stored.name, at };
+    }
+    return first;
+  }
+  countFailedEnd(id, error) {
+    const activity = this.#byId.get(id);
+    const attempts = (activity.stored.ending?.attempts ?? 0) + 1;
+    const at = this.clock.nowMs() + pauseAfter(END_RETRIES, attempts, 0);
+    activity.stored = { ...activity.stored, ending: { at, attempts, error: messageOf(error) } };
   }
   hasOutcome(id) {
     return this.#byId.get(id)?.stored.outcome !== undefined;
@@ -2704,7 +2720,7 @@ class MemoryActivities {
       activity.stored = endedActivity(activity.stored, { kind: "result", result }, 0);
       return null;
     } catch (error) {
-      activity.stored = afterFailure(activity, error);
+      activity.stored = afterFailure(activity, error, this.clock.nowMs());
       return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
     } finally {
       activity.attempt = null;
@@ -2756,14 +2772,17 @@ class MemoryActivities {
     attempt?.abort(new HedgerowError2("canceled", "the activity was canceled"));
   }
 }
-function afterFailure({ stored, offered }, thrown) {
+function afterFailure({ stored, offered }, thrown, now) {
   const rejection = rejectionIn(thrown);
   const failed = { ...stored, error: rejection?.text ?? messageOf(thrown) };
   if (stored.canceled)
     return endedActivity(failed, { kind: "canceled" }, 0);
   if (rejection !== null)
     return endedActivity(failed, { kind: "rejected", code: rejection.code }, 0);
-  return isExhausted(offered.declared.policy, failed) ? endedActivity(failed, { kind: "exhausted" }, 0) : failed;
+  const { policy } = offered.declared;
+  if (isExhausted(policy, failed))
+    return endedActivity(failed, { kind: "exhausted" }, 0);
+  return { ...failed, at: now + pauseAfter(policy, stored.attempts ?? 1, 0) };
 }
 
 // src/testing/memory-alarms.ts
@@ -2965,7 +2984,7 @@ class MemoryKey {
       random: RANDOM,
       logger: stderrLogger
     });
-    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node);
+    this.activities = new MemoryActivities(key, this.#runner.offeredActivities(), node, clock);
   }
   alarmOf(name = PLAIN) {
     return this.#alarms.get(name);
@@ -2998,26 +3017,27 @@ class MemoryKey {
       throw new HedgerowError4("not_found", `${problem}: send a message that sets one`);
     });
   }
-  passTime(ms) {
+  passTime(ms, runsActivities = false) {
     const { key, clock } = this.options;
-    return this.#inTurn(async () => {
+    const pass = async () => {
       const endMs = clock.timeAfter("passTime", ms);
       clock.advance(0);
       const budget = new AttemptBudget;
       const logged = new Set;
-      for (let alarm = this.#nextAlarm(endMs);alarm; alarm = this.#nextAlarm(endMs)) {
-        const { name, at } = alarm;
+      for (let due = this.#nextDue(endMs, runsActivities);due; due = this.#nextDue(endMs, runsActivities)) {
+        const { kind, name, at } = due;
         const named = name === PLAIN ? "" : ` ${JSON.stringify(name)}`;
-        budget.spend(`the alarm${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
-        await this.#ring(alarm).catch((error) => {
-          const failure = `${name} ${messageOf(error)}`;
+        budget.spend(`the ${kind}${named} of ${JSON.stringify(key)}`, Math.max(at, clock.nowMs()));
+        await due.run().catch((error) => {
+          const failure = `${kind} ${name} ${messageOf(error)}`;
           if (!logged.has(failure))
-            this.#logFailure(name, error);
+            this.#logFailure(name, error, kind);
           logged.add(failure);
         });
       }
       clock.reach(endMs);
-    });
+    };
+    return runsActivities ? this.#lastStep.then(pass) : this.#inTurn(pass);
   }
   async attemptActivity(which, body) {
     const { id, attempt } = await this.#inTurn(async () => {
@@ -3033,8 +3053,14 @@ class MemoryKey {
   }
   async #endActivity(id) {
     const ended = this.activities.endOf(id);
-    if (ended !== null)
+    if (ended === null)
+      return;
+    try {
       this.#commit(await this.#callHandler(new Uint8Array, null, ended), id);
+    } catch (error) {
+      this.activities.countFailedEnd(id, error);
+      throw error;
+    }
   }
   async #endCanceled() {
     for (const id of [...this.#canceled]) {
@@ -3045,9 +3071,18 @@ class MemoryKey {
       });
     }
   }
-  #nextAlarm(endMs) {
+  #nextDue(endMs, runsActivities) {
     this.#alarms.applyPauses();
-    return this.#alarms.inOrder().find(({ at }) => at <= endMs);
+    const alarm = this.#alarms.inOrder().find(({ at }) => at <= endMs);
+    const activity = runsActivities ? this.activities.firstDue() : undefined;
+    if (activity !== undefined && activity.at <= (alarm?.at ?? endMs)) {
+      this.options.clock.reach(activity.at);
+      return { ...activity, kind: "activity", run: () => this.attemptActivity(activity.id).then(throwFailure) };
+    }
+    if (alarm === undefined)
+      return;
+    const ring = () => this.#ring(alarm);
+    return { ...alarm, kind: "alarm", run: runsActivities ? () => this.#inTurn(ring) : ring };
   }
   async #ringDueAlarms() {
     const { clock } = this.options;
@@ -3059,9 +3094,9 @@ class MemoryKey {
       await this.#ring(alarm).catch((error) => this.#logFailure(name, error));
     }
   }
-  #logFailure(name, error) {
+  #logFailure(name, error, kind = "alarm") {
     const fields = { key: this.options.key, ...name !== PLAIN && { name } };
-    stderrLogger.warn("a due alarm has failed", { ...fields, ...errorFields(error) });
+    stderrLogger.warn(`a due ${kind} has failed`, { ...fields, ...errorFields(error) });
   }
   async #ring(alarm) {
     this.options.clock.reach(alarm.at);
@@ -3144,6 +3179,11 @@ function missingNode() {
   };
   return new Proxy({}, { get });
 }
+function throwFailure(failure) {
+  if (failure === null)
+    return;
+  throw new HedgerowError4("handler_failed", messageOf(failure.error), { cause: failure.error });
+}
 
 // src/testing/offline-clock.ts
 class OfflineClock {
@@ -3217,7 +3257,7 @@ function offlineActor(declaration, options = {}) {
       clock.set("time", given);
     },
     advance: (ms) => clock.advance(ms),
-    passTime: (ms) => memory.passTime(ms),
+    passTime: (ms, passing) => memory.passTime(ms, passing?.runActivities),
     ringAlarm: (name) => memory.ringAlarm(name),
     alarmTimeOf: (name) => memory.alarmTimeOf(name),
     get activities() {
@@ -3242,11 +3282,6 @@ async function runQueuedCall(actor, call) {
     throw usageError(`runQueuedCall: ${problem}: give offlineActor the same actor and id`);
   }
   await sendCall(key, message, receiver.send);
-}
-function throwFailure(failure) {
-  if (failure === null)
-    return;
-  throw new HedgerowError5("handler_failed", messageOf(failure.error), { cause: failure.error });
 }
 function storedOf({ state, stored }, version) {
   if (state !== undefined && stored !== undefined)
@@ -3302,7 +3337,7 @@ function offlineKey(handlers, options = {}) {
 import {
   connect,
   createClient,
-  HedgerowError as HedgerowError7
+  HedgerowError as HedgerowError6
 } from "#client";
 
 // src/testing/find-command.ts
@@ -3367,7 +3402,7 @@ function isProgram(path) {
 // src/testing/test-node-call.ts
 import { request } from "node:http";
 import { json } from "node:stream/consumers";
-import { HedgerowError as HedgerowError6 } from "#client";
+import { HedgerowError as HedgerowError5 } from "#client";
 async function callTestNode(address, route, argument = "") {
   const options = { method: "POST", headers: { accept: "application/json" }, agent: false };
   const response = await new Promise((resolve, reject) => {
@@ -3379,9 +3414,9 @@ async function callTestNode(address, route, argument = "") {
   const { code, message, details } = body;
   const lacksRoute = code === "not_found" && details !== undefined;
   if (!lacksRoute)
-    throw new HedgerowError6(code, message);
+    throw new HedgerowError5(code, message);
   const problem = "the command hedgerow lacks this call";
-  throw new HedgerowError6("not_supported", `${problem}: install the client's release`);
+  throw new HedgerowError5("not_supported", `${problem}: install the client's release`);
 }
 
 // src/testing/test-node-process.ts
@@ -3472,7 +3507,7 @@ async function startNode(options = {}) {
       if (run !== undefined)
         return run;
       const problem = `the run has left the history of ${JSON.stringify(name)}`;
-      throw new HedgerowError7("not_found", `${problem}: do not delete the schedule meanwhile`);
+      throw new HedgerowError6("not_found", `${problem}: do not delete the schedule meanwhile`);
     },
     stop,
     [Symbol.asyncDispose]: stop

@@ -130,3 +130,33 @@ test("a step that exceeds 1,000 unfinished activities changes nothing", async ()
   await expectCode(shop.call.mail(1), "too_large");
   expect([shop.stored, shop.activities.length]).toEqual([stored, 1_000]);
 });
+
+test("passTime runs activities if asked, each attempt after its pause, between the alarms", async () => {
+  const seen: string[] = [];
+  const nowMs = (): number => job.time.getTime();
+  const Job = actor({
+    prefix: "jobs/",
+    initial: {},
+    methods: { go: method((_job, step) => step.setAlarm(500, "start")) },
+    alarms: {
+      start(_job, step) {
+        step.start("work");
+        step.setAlarm(2_000, "note");
+      },
+      note: (_job, { time }) => seen.push(`alarm ${time.getTime()}`),
+    },
+    activities: {
+      work: {
+        run({ attempt }) {
+          seen.push(`attempt ${nowMs()}`);
+          if (attempt < 3) throw new Error("failing on purpose");
+        },
+        done: (_job, { time }) => seen.push(`done ${time.getTime()}`),
+      },
+    },
+  });
+  const job = offlineActor(Job, { time: new Date(0) });
+  await job.call.go();
+  await job.passTime(10_000, { runActivities: true });
+  expect(seen).toEqual(["attempt 500", "attempt 1500", "alarm 2500", "attempt 3500", "done 3500"]);
+});

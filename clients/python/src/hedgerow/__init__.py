@@ -65,10 +65,12 @@ from ._types import (
 )
 
 if TYPE_CHECKING:
+    from ._activities.decorator import ActivityFunction, activity
+    from ._activities.types import Activity, ActivityFailure, EndedActivity
     from ._actors.argument_types import ignore_unknown_fields
     from ._actors.decorators import Method, actor, method
     from ._actors.handles import ActorHandle, AsyncActorHandle
-    from ._actors.inspection import ActorInfo, AlarmInfo, QueuedCallInfo, StepInfo
+    from ._actors.inspection import ActivityInfo, ActorInfo, AlarmInfo, QueuedCallInfo, StepInfo
     from ._actors.listing import ListedActor
     from ._actors.queued_call import QueuedCall, queue_function_name, queued_call
     from ._async_cluster import AsyncCluster, connect_async
@@ -101,6 +103,10 @@ if TYPE_CHECKING:
 else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
+        "Activity": "._activities.types",
+        "ActivityFailure": "._activities.types",
+        "ActivityFunction": "._activities.decorator",
+        "ActivityInfo": "._actors.inspection",
         "ActorHandle": "._actors.handles",
         "ActorInfo": "._actors.inspection",
         "Alarm": "._states.named_alarms",
@@ -117,6 +123,7 @@ else:
         "AttachedCluster": "._attach.cluster",
         "Background": "._tasks",
         "Cluster": "._cluster",
+        "EndedActivity": "._activities.types",
         "KeyMessage": "._attach.types",
         "KeySet": "._attach.types",
         "KeyState": "._states.key_state",
@@ -143,6 +150,7 @@ else:
         "Term": "._attach.types",
         "TierStats": "._spill.types",
         "Watch": "._cluster",
+        "activity": "._activities.decorator",
         "actor": "._actors.decorators",
         "alarm": "._states.named_alarms",
         "attach": "._attach.cluster",
@@ -168,6 +176,10 @@ else:
 __version__ = "0.12.0"
 
 __all__ = [
+    "Activity",
+    "ActivityFailure",
+    "ActivityFunction",
+    "ActivityInfo",
     "ActorHandle",
     "ActorInfo",
     "Alarm",
@@ -190,6 +202,7 @@ __all__ = [
     "Cluster",
     "ConflictError",
     "DataLostError",
+    "EndedActivity",
     "Entry",
     "ErasedActor",
     "ErrorCode",
@@ -265,6 +278,7 @@ __all__ = [
     "Written",
     "WrongClusterError",
     "WrongNodeError",
+    "activity",
     "actor",
     "alarm",
     "attach",

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 from ._actors.declaration import declaration_of
 from ._actors.handles import AsyncActorHandle
-from ._actors.inspection import ActorInfo, inspect_actor, retry_alarm, retry_queued_call
+from ._actors.inspection import ActorInfo, change_activity, inspect_actor, retry_alarm, retry_queued_call
 from ._actors.listing import ListedActor, async_listed_actors
 from ._arguments import (
     Seconds,
@@ -636,6 +636,23 @@ class AsyncCluster:
         """
         return await retry_alarm(self._calls, key, alarm, timeout)
 
+    async def retry_activity(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
+        """Retries an activity at once, with the rules and errors of `Cluster.retry_activity`.
+
+        Example:
+            for activity in (await cluster.inspect_actor("orders/7")).activities:
+                await cluster.retry_activity("orders/7", activity.id)
+        """
+        return await change_activity(self._calls, key, id, pb.ActivityAction.RETRY, timeout)
+
+    async def cancel_activity(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
+        """Cancels an activity, with the rules and errors of `Cluster.cancel_activity`.
+
+        Example:
+            await cluster.cancel_activity("orders/7", activity.id)
+        """
+        return await change_activity(self._calls, key, id, pb.ActivityAction.CANCEL, timeout)
+
     async def retry_queued_call(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
         """Retries a queued call at once, with the rules and errors of `Cluster.retry_queued_call`.
 
@@ -830,9 +847,11 @@ class AsyncCluster:
             remove_client(self._signalled)
 
     def _close_on_signal(self) -> None:
-        self._signalled = add_async_client(
-            self.close, lambda: self._schedules.longest_grace, lambda: self._calls.has_called()
-        )
+        self._signalled = add_async_client(self.close, self._longest_grace, lambda: self._calls.has_called())
+
+    def _longest_grace(self) -> float:
+        """Seconds for which jobs and activities may delay the close."""
+        return self._schedules.longest_grace
 
     def _callers(self) -> str | None:
         """The callers of a message that the running code sends. Only the handler of an attached process has any."""

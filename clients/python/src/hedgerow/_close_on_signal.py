@@ -44,7 +44,7 @@ class ClosingClient:
     start_close: Callable[[], object]
     """Called in the signal handler, so it must not wait."""
     longest_grace: Callable[[], float]
-    """Returns the seconds for which the client's jobs may delay its close."""
+    """Returns the seconds for which the client's jobs and activities may delay its close."""
     has_called: Callable[[], bool]
     creator: int = field(default_factory=os.getpid)
 

@@ -177,9 +177,7 @@ class Cluster:
         self._signalled: ClosingClient | None = None
         """Set with `close_on_signal`."""
         if close_on_signal:
-            self._signalled = add_blocking_client(
-                self._close, lambda: cluster._schedules.longest_grace, lambda: self._calls.has_called()
-            )
+            self._signalled = add_blocking_client(self._close, cluster._longest_grace, lambda: self._calls.has_called())
         atexit.register(self._close)
 
     def __enter__(self) -> Self:
@@ -681,9 +679,10 @@ class Cluster:
         return self._loop.run(self._async.erase_actor(key, timeout=timeout))
 
     def inspect_actor(self, key: str, *, timeout: Seconds | None = None) -> ActorInfo:
-        """Returns an actor's state, alarms, queued calls and running steps. It calls no handler, and waits for none.
+        """Returns an actor's state, alarms, activities, queued calls and running steps.
 
-        A token with a scope needs `ro` for the key. Raises `invalid_argument` for a key that is no actor.
+        It calls no handler, and waits for none. A token with a scope needs `ro` for the key. Raises `invalid_argument`
+        for a key that is no actor.
 
         Example:
             print(cluster.inspect_actor(cluster.actor(Auction, "7").key).alarms)
@@ -704,6 +703,29 @@ class Cluster:
                 cluster.retry_alarm("auctions/7", alarm.name)
         """
         return self._loop.run(self._async.retry_alarm(key, alarm, timeout=timeout))
+
+    def retry_activity(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
+        """Ends the pause of an activity that awaits a retry, and gives a failed activity new attempts.
+
+        A stored result is kept, and only its `done` is retried. Returns False if there is nothing to retry, as while
+        an attempt runs. A scope needs `rw` for the key. Raises `not_found` without such an activity.
+
+        Example:
+            for activity in cluster.inspect_actor("orders/7").activities:
+                cluster.retry_activity("orders/7", activity.id)
+        """
+        return self._loop.run(self._async.retry_activity(key, id, timeout=timeout))
+
+    def cancel_activity(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
+        """Cancels an activity as its actor's `step.cancel` does, so its `done` or `failed` follows.
+
+        Returns False if it is canceled already, or has its result. A scope needs `rw` for the key. Raises `not_found`
+        without such an activity.
+
+        Example:
+            cluster.cancel_activity("orders/7", activity.id)
+        """
+        return self._loop.run(self._async.cancel_activity(key, id, timeout=timeout))
 
     def retry_queued_call(self, key: str, id: str, *, timeout: Seconds | None = None) -> bool:
         """Gives a queued call that has an error new attempts at once. A rejected call is queued again, with a new id.

@@ -15,8 +15,9 @@ class Rejected(Exception):  # noqa: N818
     """Raise it in `on_key`, `on_send` or the `on_message` of a `KeyState` to refuse the message.
 
     The sender gets a `RejectedError`, whose `rejection` has this `code` and `text`. Logs and alerts do not count it as
-    a failure, but a queued call's rejection is logged as a warning. In any other handler it is an ordinary error. A
-    task of an `asyncio.TaskGroup` may raise it too, unless another task fails or rejects otherwise.
+    a failure, but a queued call's rejection is logged as a warning. It ends an activity without a further attempt. In
+    any other handler it is an ordinary error. A task of an `asyncio.TaskGroup` may raise it too, unless another task
+    fails or rejects otherwise.
 
     Example:
         raise hedgerow.Rejected("not_your_turn", "wait for the other player")

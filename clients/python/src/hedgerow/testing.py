@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from ._activities.offline_activities import OfflineActivity
 from ._actors.offline_actor import OfflineActor
 from ._actors.offline_cluster import OfflineCluster
 from ._arguments import check_type, texts_of
@@ -25,7 +26,7 @@ from ._states.named_alarms import Alarm, any_name_of
 from ._states.offline_key import OfflineKey
 from ._types import RunInfo
 
-__all__ = ["Node", "OfflineActor", "OfflineCluster", "OfflineKey", "start_node"]
+__all__ = ["Node", "OfflineActivity", "OfflineActor", "OfflineCluster", "OfflineKey", "start_node"]
 
 _ATTACH_FLAGS = ("--attach", "--shards", "251")
 _SILENCE_TIMEOUT = 180

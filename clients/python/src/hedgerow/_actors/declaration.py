@@ -6,6 +6,9 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, NamedTuple
 
+from .._activities.declaration import DeclaredActivity
+from .._activities.decorator import endings_of, is_activity
+from .._activities.limits import MAX_ACTIVITY_NAMES
 from .._arguments import Seconds, check_text
 from .._errors import HedgerowError
 from .._runtime.callbacks import is_async
@@ -38,7 +41,7 @@ class ActorOptions(NamedTuple):
 
 
 class ActorDeclaration:
-    """The checked methods, alarms and state of an actor's class.
+    """The checked methods, alarms, activities and state of an actor's class.
 
     The constructor raises TypeError or ValueError for a class that cannot be an actor.
     """
@@ -50,7 +53,8 @@ class ActorDeclaration:
         functions, alarms = _declared_methods(kind), _declared_functions(kind, is_alarm, "@hedgerow.alarm")
         on_alarm = getattr(kind, "on_alarm", None)
         self.dispatcher = dispatcher = MethodDispatcher()
-        are_async = _are_async(kind, functions | alarms, on_alarm)
+        activities, endings = _declared_activities(kind), _declared_endings(kind)
+        are_async = _are_async(kind, functions | alarms | activities | endings, on_alarm)
         on_message: Any = dispatcher.dispatch_async if are_async else dispatcher.dispatch
         self.key_state: KeyState[Any, Any] = KeyState(
             kind,
@@ -63,6 +67,7 @@ class ActorDeclaration:
             migrate=options.migrate,
             dropped_fields=options.dropped_fields,
         )
+        self.key_state._activities = _activities_by_name(kind, activities)
         if on_alarm is not None:
             check_alarm_handler(f"{kind.__name__}.on_alarm", inspect.getattr_static(kind, "on_alarm"))
         self._methods: dict[object, MethodJson] = {}
@@ -151,9 +156,8 @@ def _is_method(function: object) -> bool:
 
 def _declared_functions(kind: type, is_declared: Callable[[object], bool], decorator: str) -> dict[str, Any]:
     """Returns the class's functions that have this decorator, including inherited ones, by attribute name."""
-    attributes = {name: value for base in reversed(kind.__mro__) for name, value in vars(base).items()}
     functions: dict[str, Any] = {}
-    for name, value in attributes.items():
+    for name, value in _attributes_of(kind).items():
         if not is_declared(value.fget if isinstance(value, property) else getattr(value, "__func__", value)):
             continue
         if not inspect.isfunction(value):
@@ -164,10 +168,44 @@ def _declared_functions(kind: type, is_declared: Callable[[object], bool], decor
     return functions
 
 
+def _attributes_of(kind: type) -> dict[str, Any]:
+    return {name: value for base in reversed(kind.__mro__) for name, value in vars(base).items()}
+
+
+def _declared_activities(kind: type) -> dict[str, Any]:
+    """Returns the functions with `@hedgerow.activity`, by attribute name."""
+    functions = {name: getattr(kind, name) for name, value in _attributes_of(kind).items() if is_activity(value)}
+    if len(functions) > MAX_ACTIVITY_NAMES:
+        raise ValueError(f"{kind.__name__} has {len(functions)} activities: declare at most {MAX_ACTIVITY_NAMES}")
+    return functions
+
+
+def _declared_endings(kind: type) -> dict[str, Any]:
+    """Returns the methods with `@NAME.done` or `@NAME.failed`, by attribute name."""
+    return _declared_functions(kind, lambda function: bool(endings_of(function)), "@NAME.done or @NAME.failed")
+
+
+def _activities_by_name(kind: type, functions: dict[str, Any]) -> dict[str, DeclaredActivity]:
+    """Pairs each activity with its `done` and `failed`. A method that overrides one of those keeps its role."""
+    endings: dict[str, dict[str, Any]] = {}
+    for function in functions.values():
+        if function.__name__ in endings:
+            raise TypeError(f"two activities of {kind.__name__} have the name {function.__name__!r}: rename one")
+        endings[function.__name__] = {}
+    marked = {(name, each) for base in kind.__mro__ for name, value in vars(base).items() for each in endings_of(value)}
+    for attribute, (activity, word) in sorted(marked):
+        title, method = f"{kind.__name__}.{attribute}", getattr(kind, attribute)
+        if activity not in endings:
+            raise TypeError(f"{title} ends the activity {activity!r}, which the class lacks: define it there")
+        if endings[activity].setdefault(word, method) is not method:
+            raise TypeError(f"{title} is a second method with @{activity}.{word}: remove one")
+    return {each.__name__: DeclaredActivity(kind, each, endings[each.__name__]) for each in functions.values()}
+
+
 def _are_async(kind: type, functions: dict[str, Callable[..., object]], on_alarm: object) -> bool:
     handlers = functions | ({"on_alarm": on_alarm} if callable(on_alarm) else {})
     names = {is_async(function): name for name, function in handlers.items()}
     if len(names) > 1:
         problem = f"{kind.__name__}.{names[True]} is an async function, and {names[False]} is not"
-        raise TypeError(f"{problem}: use async def for all methods and alarms, or for none")
+        raise TypeError(f"{problem}: use async def for all methods, alarms and activities, or for none")
     return True in names

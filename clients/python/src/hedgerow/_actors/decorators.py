@@ -105,8 +105,8 @@ def actor[Actor](
     """Makes a dataclass or pydantic model a durable actor: each key under `prefix` has one stored instance.
 
     Senders call its functions with `@hedgerow.method`, one at a time for each key. Its alarm calls
-    `on_alarm(self, step)`, and `@hedgerow.alarm` declares further alarms. Either all of these functions are async, for
-    `attach_async`, or none. Any client can call either kind.
+    `on_alarm(self, step)`, and `@hedgerow.alarm` declares further alarms. Slow work belongs in a `@hedgerow.activity`.
+    Either all of these functions are async, for `attach_async`, or none. Any client can call either kind.
 
     Raises TypeError for a field, parameter or result that has no JSON. If an annotation names a class that the module
     defines later, the check waits for the actor's first use. The options are those of `KeyState`.

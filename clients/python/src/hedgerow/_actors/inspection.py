@@ -1,4 +1,4 @@
-"""The calls that show one actor, and retry its alarms and queued calls."""
+"""The calls that show one actor, retry its alarms and queued calls, and change its activities."""
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -34,6 +34,29 @@ class AlarmInfo:
     """Number of attempts that have begun."""
     error: str | None
     """The error of the last failed attempt."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActivityInfo:
+    """One unfinished activity of an `ActorInfo`."""
+
+    id: str
+    name: str
+    phase: str
+    """`waiting` for its first attempt, `running`, `retrying`, `ending` while its outcome waits for `done` or `failed`,
+    or `failed` if it waits for an operator. Later releases may add phases."""
+    started_at: datetime
+    """Time of the step that has started it."""
+    time: datetime | None
+    """While it runs, the start of the attempt. Otherwise the time of the next attempt or step, if there is one."""
+    attempts: int
+    """Number of attempts that have begun."""
+    error: str | None
+    """The error of the last failed attempt, or of its `done` or `failed`."""
+    is_canceled: bool
+    """Whether its cancellation was requested."""
+    worker: str | None
+    """Name of the process that runs the attempt. None if none does, and for a scope that may not write the key."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,6 +106,8 @@ class ActorInfo:
     """Address of the node that owns the key."""
     alarms: list[AlarmInfo]
     """The alarm without a name first."""
+    activities: list[ActivityInfo]
+    """Oldest first."""
     queued_calls: list[QueuedCallInfo]
     """Up to 100 calls: those that wait in their order, and then the rejected ones."""
     has_more_queued_calls: bool
@@ -104,6 +129,7 @@ async def inspect_actor(calls: Calls, key: str, timeout: Seconds | None) -> Acto
         state=None if actor.state is None else actor.state.value,
         owner=actor.owner or None,
         alarms=[_alarm_of(alarm) for alarm in actor.alarms],
+        activities=[_activity_of(activity) for activity in actor.activities],
         queued_calls=[_queued_call_of(call, call.id in running_ids) for call in queued.calls],
         has_more_queued_calls=bool(queued.next),
         running=[_step_of(step) for step in actor.running],
@@ -116,6 +142,12 @@ async def retry_alarm(calls: Calls, key: str, alarm: Alarm[Any, object] | str | 
     name = "" if alarm is None else alarm if isinstance(alarm, str) else name_of_alarm(alarm)
     request = pb.ChangeAlarmRequest(key=key, name=name, change=Oneof[Literal["retry"], bool]("retry", True))
     return (await calls.call(Service.change_alarm, request, "at_most_once", timeout)).changed
+
+
+async def change_activity(calls: Calls, key: str, id: str, action: pb.ActivityAction, timeout: Seconds | None) -> bool:
+    check_type(str, key=key, id=id)
+    request = pb.ChangeActivityRequest(key=key, id=id, action=action)
+    return (await calls.call(Service.change_activity, request, "at_most_once", timeout)).changed
 
 
 async def retry_queued_call(calls: Calls, key: str, id: str, timeout: Seconds | None) -> bool:
@@ -139,6 +171,20 @@ def _phase_of(alarm: pb.AlarmStatus) -> _AlarmPhase:
     if alarm.phase == pb.AlarmPhase.LATE:
         return "late"
     return "retrying" if alarm.retrying else "pending"
+
+
+def _activity_of(activity: pb.ActivityStatus) -> ActivityInfo:
+    return ActivityInfo(
+        id=activity.id,
+        name=activity.name,
+        phase=activity.phase,
+        started_at=time_of(activity.start_time),
+        time=None if activity.time is None else time_of(activity.time),
+        attempts=activity.attempts,
+        error=activity.error or None,
+        is_canceled=activity.is_canceled,
+        worker=activity.worker or None,
+    )
 
 
 def _queued_call_of(call: pb.QueuedCallStatus, is_running: bool) -> QueuedCallInfo:

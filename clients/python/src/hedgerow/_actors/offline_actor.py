@@ -4,9 +4,13 @@ import asyncio
 import copy
 import inspect
 import math
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Self, cast
 
+from .._activities.offline_activities import ChosenActivity, OfflineActivity
+from .._activities.offline_attempts import OfflineAttempts
 from .._arguments import Seconds
 from .._states.named_alarms import Alarm
 from .._states.offline_key import OfflineKey
@@ -19,8 +23,8 @@ from .offline_calls import MAX_RECORDED_REPLY_BYTES, OfflineCalls, OfflineId, of
 class OfflineActor[Actor]:
     """Runs one actor without a node, through the same JSON and with the same errors as an `ActorHandle`.
 
-    Its time stands still until the test moves it. `call`, `pass_time` and `ring_alarm` run async methods on a new event
-    loop. In an async test, await `call_async`, `pass_time_async` and `ring_alarm_async`.
+    Its time stands still until the test moves it, and its activities wait until the test ends them. Async methods run
+    on a new event loop. In an async test, await the forms that end in `_async`, such as `call_async`.
 
     Example:
         auction = hedgerow.testing.OfflineActor(Auction)
@@ -33,7 +37,7 @@ class OfflineActor[Actor]:
         actor_type: A class with `@hedgerow.actor`.
         id: The end of `step.key`.
         state: The stored state, or its JSON. Pass the JSON of an older version to test `migrate`. Default: none.
-        node: The value of `step.node`, such as a mock. Without it, reading `step.node` fails the step.
+        node: The value of `step.node` and `activity.node`, such as a mock. Without it, reading either fails.
         time: The first `time`. Default: the present second.
     """
 
@@ -51,6 +55,7 @@ class OfflineActor[Actor]:
         """The actor's prefix and id."""
         time = datetime.now(UTC).replace(microsecond=0) if time is None else time
         self._offline: Any = OfflineKey(self._actor.key_state, key=self.key, state=state, node=node, time=time)
+        self._attempts = OfflineAttempts(self._offline)
         self._calls = OfflineCalls(self.key, lambda: self.time)
         self._id: OfflineId | None = None
 
@@ -85,6 +90,11 @@ class OfflineActor[Actor]:
         """The key's JSON, with its version. None if the key has no state."""
         return cast(str | None, self._offline._stored)
 
+    @property
+    def activities(self) -> list[OfflineActivity]:
+        """The unfinished activities, oldest first. If a step cancels a waiting one, its `failed` follows at once."""
+        return [each.describe() for each in self._offline._activities.pending.values()]
+
     def state(self) -> Actor:
         """Returns a copy of the stored state, or the initial state.
 
@@ -117,29 +127,27 @@ class OfflineActor[Actor]:
         """
         self.time = self._offline._time_after(delay)
 
-    def pass_time(self, delay: Seconds) -> None:
+    def pass_time(self, delay: Seconds, *, run_activities: bool = False) -> None:
         """Lets time pass without waiting. Each alarm fires at its own time, and so do those that it sets.
 
         An alarm's failure is logged. The alarm is retried after its back-off, without jitter, until it has used up its
         `attempts`. Raises RuntimeError for a chain of alarms that does not end: after 100,000 attempts, or 10,000 in
-        which no time passes.
+        which no time passes. With `run_activities`, each activity runs at once, and is retried in the same way.
 
         Example:
-            subscription.pass_time(timedelta(days=365))
+            subscription.pass_time(timedelta(days=365), run_activities=True)
         """
-        if self._actor.key_state._is_async:
-            _check_no_loop("pass_time")
-            asyncio.run(self._offline.pass_time(delay))
-        else:
-            self._offline.pass_time(delay)
+        self._complete("pass_time", lambda: self.pass_time_async(delay, run_activities=run_activities))
 
-    async def pass_time_async(self, delay: Seconds) -> None:
+    async def pass_time_async(self, delay: Seconds, *, run_activities: bool = False) -> None:
         """The same as `pass_time`, on the running event loop.
 
         Example:
             await subscription.pass_time_async(timedelta(days=365))
         """
-        if inspect.isawaitable(passing := self._offline.pass_time(delay)):
+        if run_activities:
+            await self._attempts.pass_time(delay)
+        elif inspect.isawaitable(passing := self._offline.pass_time(delay)):
             await passing
 
     def call[**Arguments, Result](
@@ -223,6 +231,84 @@ class OfflineActor[Actor]:
         """
         if inspect.isawaitable(attempt := self._offline.ring_alarm(alarm)):
             await attempt
+
+    def run_activity(self, activity: ChosenActivity = None) -> None:
+        """Runs one attempt of an activity, and then its `done` or `failed` if that attempt has ended it.
+
+        `activity` is an id, or a function for the oldest activity of that name. Default: the oldest of all. `time`
+        advances to the end of a back-off.
+
+        Raises `NotFoundError` without such an activity, and `HandlerFailedError` if the attempt or the step has failed.
+        After an error of `done` or `failed`, the next call retries only that step.
+
+        Example:
+            order.run_activity(Order.charge)
+        """
+        self._complete("run_activity", lambda: self.run_activity_async(activity))
+
+    async def run_activity_async(self, activity: ChosenActivity = None) -> None:
+        """The same as `run_activity`, on the running event loop.
+
+        Example:
+            await order.run_activity_async(Order.charge)
+        """
+        await self._attempts.run(activity)
+
+    def begin_activity(self, activity: ChosenActivity = None) -> None:
+        """Lets an activity count as running until a later call ends its attempt, so a cancellation races with that.
+
+        Example:
+            order.begin_activity(Order.charge)
+            order.call(Order.cancel)
+            order.finish_activity(Order.charge, "receipt-7")
+        """
+        self._attempts.begin(activity)
+
+    def finish_activity(self, activity: ChosenActivity, result: object = None) -> None:
+        """Ends an attempt with this result in place of running the activity's function, and runs `done`.
+
+        Raises the errors of `run_activity`.
+
+        Example:
+            order.finish_activity(Order.charge, "receipt-7")
+        """
+        self._complete("finish_activity", lambda: self._attempts.finish(activity, result))
+
+    async def finish_activity_async(self, activity: ChosenActivity, result: object = None) -> None:
+        """The same as `finish_activity`, on the running event loop.
+
+        Example:
+            await order.finish_activity_async(Order.charge, "receipt-7")
+        """
+        await self._attempts.finish(activity, result)
+
+    def fail_activity(self, activity: ChosenActivity, error: Exception) -> None:
+        """Ends an attempt with this error in place of running the activity's function.
+
+        `failed` runs after a `Rejected`, after the last attempt, and after a cancellation. Otherwise the activity
+        awaits its retry. Raises `NotFoundError` without such an activity, and `HandlerFailedError` if `failed` fails.
+
+        Example:
+            order.fail_activity(Order.charge, hedgerow.Rejected("declined"))
+        """
+        self._complete("fail_activity", lambda: self.fail_activity_async(activity, error))
+
+    async def fail_activity_async(self, activity: ChosenActivity, error: Exception) -> None:
+        """The same as `fail_activity`, on the running event loop.
+
+        Example:
+            await order.fail_activity_async(Order.charge, hedgerow.Rejected("declined"))
+        """
+        await self._attempts.fail(activity, error)
+
+    def _complete(self, name: str, begin: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Runs the async form of the call `name`. Plain functions get no loop, in which Django refuses queries."""
+        if self._actor.key_state._is_async:
+            _check_no_loop(name)
+            asyncio.run(begin())
+        else:
+            with suppress(StopIteration):
+                begin().send(None)
 
     def _message_of(self, call: object) -> str:
         match call:

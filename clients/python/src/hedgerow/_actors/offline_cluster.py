@@ -1,6 +1,6 @@
 """Several actors for tests, without a node."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -46,8 +46,8 @@ class OfflineCluster:
         """
         self._actor_at(call[0]).run_queued_call(call)
 
-    def pass_time(self, delay: Seconds) -> None:
-        """Like `OfflineActor.pass_time`. The alarms of all actors fire in the order of their times.
+    def pass_time(self, delay: Seconds, *, run_activities: bool = False) -> None:
+        """Like `OfflineActor.pass_time`. The alarms and activities of all actors run in the order of their times.
 
         Example:
             cluster.pass_time(timedelta(days=365))
@@ -58,10 +58,10 @@ class OfflineCluster:
             if (call := self._take_queued_call()) is not None:
                 budget.spend(f"a queued call of {call[0]!r}", self._time)
                 self.run_queued_call(call)
-            elif (alarm := min(self._alarms(), default=None)) is not None and alarm[0] <= end:
-                self._move_to(alarm[0])
-                budget.spend(f"an alarm of {alarm[1]!r}", self._time)
-                self._actors[alarm[1]].pass_time(0)
+            elif (due := min(self._due_work(run_activities), default=None)) is not None and due[0] <= end:
+                self._move_to(due[0])
+                budget.spend(f"{due[2]} of {due[1]!r}", self._time)
+                self._actors[due[1]].pass_time(0, run_activities=run_activities)
             else:
                 return self._move_to(end)
 
@@ -82,9 +82,12 @@ class OfflineCluster:
             self._actors[key] = OfflineActor(self._kinds[prefix], key.removeprefix(prefix), node=self, time=self._time)
         return self._actors[key]
 
-    def _alarms(self) -> list[tuple[datetime, str]]:
-        """The time and the key of each pending alarm."""
-        return [(alarm.time, key) for key, each in self._actors.items() for alarm in each._offline._alarms.in_order()]
+    def _due_work(self, with_activities: bool) -> Iterator[tuple[datetime, str, str]]:
+        """The time, the key and the kind of each pending alarm, and of each actor's next activity."""
+        for key, each in self._actors.items():
+            yield from ((alarm.time, key, "an alarm") for alarm in each._offline._alarms.in_order())
+            if with_activities and (due := each._offline._activities.earliest()):
+                yield due[0], key, "an activity"
 
     def _move_to(self, time: datetime) -> None:
         self._time = max(time, self._time)

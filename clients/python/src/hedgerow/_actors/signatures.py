@@ -28,7 +28,7 @@ def sender_signature(kind: type, function: Callable[..., object]) -> Signature:
     check_callable(**{title: function})
     signature = signature_of(function)
     parameters = list(signature.parameters.values())
-    if len(parameters) < 2 or not _may_be_step(kind, function, parameters[1]):
+    if len(parameters) < 2 or not may_be_annotated_as(Step, kind, function, parameters[1]):
         raise TypeError(f"{title} does not take the step: begin its parameters with self, step: hedgerow.Step")
     for parameter in parameters[2:]:
         if parameter.kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
@@ -48,13 +48,14 @@ def value_type_for(kind: type, function: Callable[..., object], annotation: obje
         raise declaration_error(describe(misfit, whole), misfit) from None
 
 
-def _may_be_step(kind: type, function: Callable[..., object], parameter: Parameter) -> bool:
+def may_be_annotated_as(expected: type, kind: type, function: Callable[..., object], parameter: Parameter) -> bool:
+    """Whether a parameter can take the `Step` or the `Activity`."""
     annotation: object = Any
     if parameter.annotation is not Parameter.empty:
-        # The annotation of `step` may name a type that is undefined at run time. Only type checkers need it.
+        # The annotation may name a type that is undefined at run time. Only type checkers need it.
         with suppress(MisfitError):
             annotation = _evaluate(kind, function, parameter.annotation)
-    return parameter.kind in _POSITIONAL and (get_origin(annotation) or annotation) in (Step, Any, object)
+    return parameter.kind in _POSITIONAL and (get_origin(annotation) or annotation) in (expected, Any, object)
 
 
 def _evaluate(kind: type, function: Callable[..., object], annotation: object) -> object:

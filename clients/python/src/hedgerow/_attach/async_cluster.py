@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, S
 from functools import partial
 from typing import Any, Self
 
+from .._activities.limits import DEFAULT_ACTIVITY_GRACE
+from .._activities.worker import ActivityWorker
 from .._arguments import Seconds, check_background, check_callable, check_count, check_type, seconds_of, texts_of
 from .._async_cluster import AsyncCluster
 from .._batches.iterators import AsyncStream
@@ -47,6 +49,7 @@ def attach_async(
     on_gap: Callable[[], object] | None = None,
     attach_timeout: Seconds | None = None,
     background: bool = False,
+    activity_grace: Seconds = DEFAULT_ACTIVITY_GRACE,
     token: Token = None,
     timeout: Seconds | None = None,
     ca_file: File | None = None,
@@ -61,6 +64,7 @@ def attach_async(
     Each handler is a task. It is canceled when its sender stops waiting, and half a second after the loss of its key or
     of the leadership. It keeps its key's turn until it has ended. A handler of a broadcast runs to its end.
     A handler of streams is an async generator, or returns an iterable, an async iterable or None.
+    An attempt of an activity is a task too, which is canceled when its `lost` is set.
 
     Example:
         async with hedgerow.attach_async("http://127.0.0.1:9090", on_key=on_key) as node:
@@ -79,7 +83,9 @@ def attach_async(
     urls = urls_of(address, may_be_worker=bool(steps) and not handlers)
     connections = [Connection(url, token, ca_file, cert_file, key_file, share_requests) for url in urls]
     wait = attach_wait_of(attach_timeout, background)
-    node = AsyncAttachedCluster(connections, timeout, wait, handlers, steps, on_gap, on_ephemeral_lost, TaskRunner())
+    node = AsyncAttachedCluster(
+        connections, timeout, wait, handlers, steps, activity_grace, on_gap, on_ephemeral_lost, TaskRunner()
+    )
     if close_on_signal:
         node._close_on_signal()
     return node
@@ -123,6 +129,7 @@ class AsyncAttachedCluster(AsyncCluster):
         attach_timeout: AttachWait,
         handlers: Mapping[str, Callable[[Any, Any], object]],
         step_handlers: Mapping[str, StepHandler],
+        activity_grace: Seconds,
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
         runner: HandlerRunner,
@@ -135,8 +142,11 @@ class AsyncAttachedCluster(AsyncCluster):
         self._fork_guard = ForkGuard()
         self._facade = facade or self
         by_name = {name: Handler(name, function) for name, function in handlers.items()}
+        activities = [activity for each in step_handlers.values() for activity in each.activities]
+        grace = seconds_of("activity_grace", activity_grace, 0)
+        self._activities = ActivityWorker(self._facade, self._claims.renewer, activities, runner, grace)
         self._process = AttachedProcess(
-            self._facade, self._calls, by_name, step_handlers, on_gap, runner, self._task_failures
+            self._facade, self._calls, by_name, step_handlers, on_gap, runner, self._task_failures, self._activities
         )
 
     put = refusing_none_fence(AsyncCluster.put)
@@ -327,6 +337,9 @@ class AsyncAttachedCluster(AsyncCluster):
     def _callers(self) -> str | None:
         return current_callers(self._facade) or None
 
+    def _longest_grace(self) -> float:
+        return max(super()._longest_grace(), self._activities.grace)
+
     def _member_at(self, address: str) -> Member | None:
         """Returns None for the empty address. The process may not know a new member yet. Any thread may call it."""
         known = (member for member in self._process.members if member.address == address)
@@ -334,12 +347,14 @@ class AsyncAttachedCluster(AsyncCluster):
 
     def _invalidate(self, fence: Fence) -> None:
         super()._invalidate(fence)
+        self._activities.invalidate(fence)
         if (attachment := self._process.attachment) is not None:
             attachment.grants.invalidate(fence.name, fence.token)
 
     async def _close(self) -> None:
         if not self._fork_guard.is_inherited:  # a child must not detach its parent
-            # First, or a job that returns early for the program's shutdown would count as `ok`.
+            self._activities.begin_close()
+            # At once, or a job that returns early for the program's shutdown would count as `ok`.
             self._schedules.stop()
             await self._process.close()
             await super()._close()

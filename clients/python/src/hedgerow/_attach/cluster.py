@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from .._activities.limits import DEFAULT_ACTIVITY_GRACE
 from .._arguments import Seconds, check_callable, check_count, check_type
 from .._batches.iterators import Stream
 from .._cluster import Cluster, _for_threads
@@ -55,6 +56,7 @@ def attach(
     on_gap: Callable[[], object] | None = None,
     attach_timeout: Seconds | None = None,
     background: bool = False,
+    activity_grace: Seconds = DEFAULT_ACTIVITY_GRACE,
     max_handler_threads: int = 256,
     handler_context: HandlerContext | None = None,
     token: Token = None,
@@ -98,11 +100,13 @@ def attach(
         background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
             nothing. A refusal is logged, and the process tries again. If the cluster lacks an actor's prefix, the
             others are served. See `is_ready`.
+        activity_grace: Time for which running activities may go on when the client closes. It serves its actors
+            meanwhile. An attempt that then gets its `lost` does not count, and another process runs it again.
         max_handler_threads: Further handlers wait while so many run. A message then fails shortly before its timeout,
             and an alarm or a queued call is postponed at no cost of an attempt. But each function, such as
             `on_broadcast` or a prefix's `on_alarm`, may always use a quarter as many threads, rounded up. So none stops
-            another. Only with 1 do all handlers run in turn. Tasks and handlers of streams have their own threads.
-        handler_context: Returns a context manager, inside which each handler, method and alarm runs on its thread. It
+            another. Only with 1 do all handlers run in turn. Tasks, streams and activities have their own threads.
+        handler_context: Returns a context manager, inside which each handler, step and activity runs on its thread. It
             can release that thread's database connection, for example. Tasks, jobs and observers run without it.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
@@ -124,6 +128,7 @@ def attach(
         handlers,
         stream_handlers,
         steps,
+        activity_grace,
         on_gap,
         on_ephemeral_lost,
         close_on_signal,
@@ -163,6 +168,7 @@ class AttachedCluster(Cluster):
         handlers: dict[str, Callable[[Any, Any], object]],
         stream_handlers: Mapping[str, Callable[[Stream[bytes], Any], StreamReplies]],
         step_handlers: Mapping[str, StepHandler],
+        activity_grace: Seconds,
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
         close_on_signal: bool,
@@ -170,6 +176,11 @@ class AttachedCluster(Cluster):
     ) -> None:
         def prepare(handler: Callable[[Any, Any], object]) -> Callable[[Any, Any], object]:
             return self._marking_worker()(partial(_call_in, handler_context, handler) if handler_context else handler)
+
+        def prepare_steps(handler: StepHandler) -> StepHandler:
+            activities = [replace(each, run=prepare(each.run)) for each in handler.activities]
+            prepared = replace(handler, function=prepare(handler.function), activities=activities)
+            return with_thread_limit(prepared, max_handler_threads)
 
         self._runner = ThreadRunner(max_handler_threads)
         self._pool = ThreadPool()
@@ -181,10 +192,8 @@ class AttachedCluster(Cluster):
                 timeout,
                 attach_timeout,
                 {name: prepare(handler) for name, handler in handlers.items()},
-                {
-                    prefix: with_thread_limit(replace(each, function=prepare(each.function)), max_handler_threads)
-                    for prefix, each in step_handlers.items()
-                },
+                {prefix: prepare_steps(each) for prefix, each in step_handlers.items()},
+                activity_grace,
                 on_gap and partial(self._call_in_thread, on_gap),
                 on_ephemeral_lost and partial(self._call_in_thread, on_ephemeral_lost),
                 self._runner,

@@ -10,6 +10,7 @@ from typing import Any
 
 from opentelemetry import context, propagate
 
+from .._activities.declaration import ending_word_of
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
@@ -105,7 +106,7 @@ class HandlerCall:
     @property
     def kind(self) -> HandlerKind:
         if (step := self.delivery.step) is None:
-            return HandlerKind(self._handler.name, is_attempt=False, is_stream=self.delivery.stream is not None)
+            return HandlerKind(self._handler.name, is_attempt=False, has_own_thread=self.delivery.stream is not None)
         return HandlerKind(kind_of_step(step), self._is_attempt)
 
     @property
@@ -217,6 +218,8 @@ class HandlerCall:
             return self._handler.name
         if name := self.delivery.step.alarm_name:
             return f"the alarm {name} of {self.delivery.key!r}"
+        if (end := self.delivery.step.activity_end) is not None:
+            return f"the method with @{end.name}.{ending_word_of(end)} of {self.delivery.key!r}"
         name = "on_alarm" if self._is_alarm else self._handler.message_handler_name(self.delivery.data)
         return f"{name} of {self.delivery.key!r}"
 
@@ -230,7 +233,8 @@ class HandlerCall:
             return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
         rejection = rejection_of(error)
         is_plain = self.delivery.kind == pb.DeliveryKind.BROADCAST or self.delivery.stream is not None
-        if rejection and not is_plain and not self._is_alarm:
+        ends_activity = self.delivery.step is not None and self.delivery.step.activity_end is not None
+        if rejection and not (is_plain or self._is_alarm or ends_activity):
             # Hedgerow's own codes, as for an unknown method, do not end the call.
             if self._is_attempt and not rejection.code.startswith("hedgerow."):
                 logger.warning(

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Literal
 
+from .._activities.worker import ActivityWorker
 from .._errors import CLIENT_CLOSED, HedgerowError, closed_error
 from .._from_wire import members_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -65,7 +66,9 @@ class AttachedProcess:
         on_gap: Callable[[], object] | None,
         runner: HandlerRunner,
         failures: FailureCounts,
+        activities: ActivityWorker,
     ) -> None:
+        self._activities = activities
         self.members: tuple[Member, ...] = ()
         self._calls = calls
         self._addresses = ", ".join(connection.address for connection in calls.connections)
@@ -215,10 +218,11 @@ class AttachedProcess:
         return self._member_observers.add(observer, self.members if initial and self.members else None)
 
     async def close(self) -> None:
-        """Lets quick handlers finish, gives up the grants, waits for their work, and detaches.
+        """Ends the activities, lets quick handlers finish, gives up the grants, waits for their work, and detaches.
 
         The renewals continue until the last step. They report the grants that are no longer in use.
         """
+        await self._activities.close()  # first, since an activity may call an actor of this process
         self._dispatcher.close()
         if not self._dispatcher.idle.is_set():
             await wait_for_event(self._dispatcher.idle, self._drain_timeout)
@@ -274,6 +278,7 @@ class AttachedProcess:
         self._settled.set()
         self._outages.end_outage()
         await self._may_handle.wait()
+        self._activities.start()
 
     def on_deliveries(self, attachment: Attachment, response: pb.WatchAttachmentResponse) -> None:
         for delivery in response.deliveries:

@@ -128,10 +128,16 @@ class ResultSender:
 
 def _size_of(outcome: Outcome) -> int:
     if isinstance(outcome, Reply):
-        return len(outcome.data) + (0 if outcome.change is None else len(outcome.change.state.encode()))
+        if (change := outcome.change) is None:
+            return len(outcome.data)
+        return len(outcome.data) + len(change.to_binary() if _has_activities(change) else change.state.encode())
     if isinstance(outcome, Rejection):
         return 2 * len(str(outcome).encode(errors="replace"))  # it also travels as a failure
     return len(outcome.message.encode(errors="replace")) if isinstance(outcome, Failure) else 0
+
+
+def _has_activities(change: pb.StepChange) -> bool:
+    return bool(change.started_activities or change.canceled_activities)
 
 
 def _without_reply(outcome: Outcome, error: HedgerowError) -> Outcome:
@@ -144,7 +150,11 @@ def _without_reply(outcome: Outcome, error: HedgerowError) -> Outcome:
 
 def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
     if isinstance(outcome, Reply):
-        return pb.DeliveryResult(number=number, result=_Reply("reply", outcome.data), change=outcome.change)
+        reply, change = _Reply("reply", outcome.data), outcome.change
+        if change is not None and _has_activities(change):
+            # A node of 0.11.0 in a rolling update then fails the step, instead of storing it without its activities.
+            return pb.DeliveryResult(number=number, result=reply, change_with_activities=change)
+        return pb.DeliveryResult(number=number, result=reply, change=change)
     if isinstance(outcome, Rejection):
         rejection = pb.Rejection(code=outcome.code, text=outcome.text)
         return pb.DeliveryResult(number=number, result=_Failure("failure", str(outcome)), rejection=rejection)

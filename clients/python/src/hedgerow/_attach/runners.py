@@ -25,8 +25,9 @@ class HandlerKind(NamedTuple):
 
     name: str
     is_attempt: bool
-    """Whether it handles alarms or queued calls."""
-    is_stream: bool = False
+    """Whether it handles alarms, queued calls or activities."""
+    has_own_thread: bool = False
+    """True for streams and activities, to which the limit of threads does not apply."""
 
 
 class NoThreadError(Exception):
@@ -47,14 +48,14 @@ class HandlerRunner(Protocol):
 
 
 class ThreadRunner:
-    """Under gevent each handler is a greenlet, and `limit` does not apply. It never applies to streams."""
+    """Under gevent each handler is a greenlet, and `limit` does not apply."""
 
     def __init__(self, limit: int) -> None:
         self._pool = ThreadPool(limit)
-        self._stream_pool = ThreadPool()
+        self._unlimited_pool = ThreadPool()
         self._limit = math.inf if has_greenlets() else limit
         self._open = 0
-        """Number of functions that run or wait, without the handlers of streams."""
+        """Number of functions that run or wait, without those that have their own threads."""
         self._warn_at = {False: -math.inf, True: -math.inf}
         """Times of the next warnings, by `is_attempt`."""
         self._start_greenlet = work_starter() if has_greenlets() else None
@@ -93,7 +94,7 @@ class ThreadRunner:
                 loop.call_soon(end, None, asyncio.CancelledError())
 
         loop = asyncio.get_running_loop()
-        pool, slots = (self._stream_pool, 0) if kind.is_stream else (self._pool, 1)
+        pool, slots = (self._unlimited_pool, 0) if kind.has_own_thread else (self._pool, 1)
         self._open += slots
         timer = Timer(max_wait, give_up) if self._open > self._limit and max_wait < math.inf else None
         if self._start_greenlet is not None:
@@ -104,7 +105,7 @@ class ThreadRunner:
 
     def close(self) -> None:
         self._pool.close()
-        self._stream_pool.close()
+        self._unlimited_pool.close()
 
     def _no_thread_error(self, kind: HandlerKind) -> NoThreadError:
         other_fix = "lower max_concurrent_alarms" if kind.is_attempt else "let fewer handlers wait for other messages"

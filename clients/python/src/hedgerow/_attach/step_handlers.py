@@ -4,10 +4,11 @@ import copy
 import inspect
 import itertools
 import math
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
+from .._activities.attempt import ActivityHandler
 from .._actors.declaration import declaration_of
 from .._actors.dispatch import MethodDispatcher
 from .._arguments import check_text
@@ -29,6 +30,7 @@ class StepHandler(Handler):
     declaration: pb.StateHandler
     dispatcher: MethodDispatcher | None = None
     """Set for a typed actor."""
+    activities: Sequence[ActivityHandler] = ()
 
     def message_handler_name(self, data: bytes) -> str:
         return (self.dispatcher and self.dispatcher.title_of(data)) or super().message_handler_name(data)
@@ -105,8 +107,15 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
         version=key_state._json.versions.version,
         named_alarms=pb.NamedAlarmHandlers(handlers=named) if named else None,
         methods=None if dispatcher is None else pb.MethodNames(names=dispatcher.method_names),
+        activities=[
+            pb.ActivityHandler(name=name, has_done="done" in each.endings, has_failed="failed" in each.endings)
+            for name, each in key_state._activities.items()
+        ],
     )
-    return StepHandler(option, lambda delivery, message: run(_request_of(delivery, message)), declaration, dispatcher)
+    activities = [ActivityHandler(prefix, each, each.run) for each in key_state._activities.values()]
+    return StepHandler(
+        option, lambda delivery, message: run(_request_of(delivery, message)), declaration, dispatcher, activities
+    )
 
 
 def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:
@@ -118,9 +127,9 @@ def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:
     time = time_of_ms(step.time_ms) if step.has_field("time_ms") else None
     named = step.named_alarms
     named_times = None if named is None else {each.name: time_of_ms(each.at_ms) for each in named.times}
-    key, attempt, lost = message.key, message.attempt, message.lost
+    key, attempt, lost, end = message.key, message.attempt, message.lost, step.activity_end
     return StepRequest(
-        key, state, data, attempt, alarm_time, lost, lambda: message._node, time, step.alarm_name, named_times
+        key, state, data, attempt, alarm_time, lost, lambda: message._node, time, step.alarm_name, named_times, end
     )
 
 

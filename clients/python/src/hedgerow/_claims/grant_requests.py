@@ -1,5 +1,6 @@
 """The requests that acquire, renew and release one lock or permit."""
 
+import asyncio
 import math
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -102,6 +103,12 @@ class PermitRequests:
 
 
 GrantRequests = LockRequests | PermitRequests
+
+
+def node_released_grant(calls: Calls, name: str, token: str, lease: float) -> Grant:
+    """A lock that a node has taken for this process, and will release, as that of an activity's attempt."""
+    renewal = pb.AcquireLockRequest(name=name, lease_ms=round(lease * 1000), token=token)
+    return _grant_of(calls, token, _duration_of(lease), renewal, lambda _: asyncio.sleep(0))
 
 
 def _grant_of(

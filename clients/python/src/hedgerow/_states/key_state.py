@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, overload
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, overload
 
 from .._arguments import Seconds, check_callable, check_optional_callable, check_type, seconds_of
 from .._handler_reply import HandlerReply
@@ -14,6 +14,9 @@ from .named_alarms import MAX_ALARM_TIMEOUT, Alarm, alarms_by_name
 from .state_json import StateJson
 from .step import Step
 from .versions import Migrate, StateVersions
+
+if TYPE_CHECKING:
+    from .._activities.declaration import DeclaredActivity
 
 _MAX_CONCURRENT_ALARMS = 192
 
@@ -110,6 +113,8 @@ class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
         self._max_concurrent_alarms = max_concurrent_alarms
         self._on_message = on_message
         self._on_alarm = on_alarm
+        self._activities: Mapping[str, DeclaredActivity] = {}
+        """Only a typed actor has any."""
         self._alarm_timeout = (
             None if alarm_timeout is None else seconds_of("alarm_timeout", alarm_timeout, maximum=MAX_ALARM_TIMEOUT)
         )

@@ -100,6 +100,24 @@ def alarm(
         longest_pause: Maximum of the pause. Default: 10 minutes.
         timeout: Time after which an attempt has failed, and its `step.lost` is set. Default: 30 seconds.
     """
+    policy = policy_of(attempts, first_pause, longest_pause, timeout)
+
+    def mark(function: object) -> object:
+        if not inspect.isfunction(function):
+            fix = "put it right above the def, and give its options by keyword"
+            raise TypeError(f"@hedgerow.alarm has got a {type(function).__name__}: {fix}")
+        check_name(function.__name__, "an alarm")
+        check_alarm_handler(function.__qualname__, function)
+        setattr(function, _POLICY, policy._replace(name=function.__name__))
+        return function
+
+    return mark if function is None else mark(function)
+
+
+def policy_of(
+    attempts: int | None, first_pause: Seconds | None, longest_pause: Seconds | None, timeout: Seconds | None
+) -> AlarmPolicy:
+    """Checks the options of an alarm or activity. The caller adds the name."""
     if attempts is not None:
         check_type(int, attempts=attempts)
         if not 1 <= attempts <= _MAX_ATTEMPTS:
@@ -107,18 +125,7 @@ def alarm(
     first_ms, longest_ms = _ms_of("first_pause", first_pause), _ms_of("longest_pause", longest_pause)
     if first_ms and longest_ms and first_ms > longest_ms:
         raise ValueError("first_pause exceeds longest_pause: correct one of them")
-    timeout_ms = _ms_of("timeout", timeout)
-
-    def mark(function: object) -> object:
-        if not inspect.isfunction(function):
-            fix = "put it right above the def, and give its options by keyword"
-            raise TypeError(f"@hedgerow.alarm has got a {type(function).__name__}: {fix}")
-        _check_name(function.__name__)
-        check_alarm_handler(function.__qualname__, function)
-        setattr(function, _POLICY, AlarmPolicy(function.__name__, attempts, first_ms, longest_ms, timeout_ms))
-        return function
-
-    return mark if function is None else mark(function)
+    return AlarmPolicy("", attempts, first_ms, longest_ms, _ms_of("timeout", timeout))
 
 
 def is_alarm(function: object) -> bool:
@@ -151,7 +158,7 @@ def any_name_of(alarm: Alarm[Any, object] | str) -> str:
     """Returns an alarm's name. It also takes a str, for an alarm whose function has been removed."""
     if not isinstance(alarm, str):
         return name_of_alarm(alarm)
-    _check_name(alarm)
+    check_name(alarm, "an alarm")
     return alarm
 
 
@@ -165,10 +172,10 @@ def check_alarm_handler(title: str, function: Any) -> None:
     check_callable(**{title: function})
 
 
-def _check_name(name: str) -> None:
+def check_name(name: str, owner: str) -> None:
     if not _NAME.fullmatch(name):
         fix = "use up to 64 ASCII letters, digits, _ and -, and begin with a letter"
-        raise ValueError(f"{name[:80]!r} is invalid as an alarm's name: {fix}")
+        raise ValueError(f"{name[:80]!r} is invalid as {owner}'s name: {fix}")
 
 
 def _ms_of(name: str, value: Seconds | None) -> int | None:

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from .named_alarms import AlarmPolicy
 from .step import PLAIN_ALARM
 
-_PLAIN_POLICY = AlarmPolicy(PLAIN_ALARM, None, None, None, None)
+PLAIN_POLICY = AlarmPolicy(PLAIN_ALARM, None, None, None, None)
 _FIRST_PAUSE_MS = 1_000
 _LONGEST_PAUSE_MS = 600_000
 _MAX_DOUBLINGS = 31
@@ -66,9 +66,9 @@ class OfflineAlarms:
 
     def count_failure(self, alarm: PendingAlarm, now: datetime) -> None:
         """Counts a failed attempt, and sets the time of the retry. Removes the alarm if that was its last attempt."""
-        policy = self._policies.get(alarm.name, _PLAIN_POLICY)
+        policy = self._policies.get(alarm.name, PLAIN_POLICY)
         alarm.attempts += 1
-        alarm.retry_time = now + _pause_after(policy, alarm.attempts)
+        alarm.retry_time = now + pause_after(policy, alarm.attempts)
         if alarm.attempts >= (policy.attempts or math.inf):
             del self.pending[alarm.name]
 
@@ -79,7 +79,7 @@ class OfflineAlarms:
                 alarm.time = alarm.shown_time = alarm.retry_time
 
 
-def _pause_after(policy: AlarmPolicy, attempt: int) -> timedelta:
+def pause_after(policy: AlarmPolicy, attempt: int) -> timedelta:
     """Returns the pause after this failed attempt, as a node computes it but without jitter."""
     first_ms = policy.first_pause_ms or _FIRST_PAUSE_MS
     longest_ms = policy.longest_pause_ms or max(_LONGEST_PAUSE_MS, first_ms)
@@ -87,7 +87,7 @@ def _pause_after(policy: AlarmPolicy, attempt: int) -> timedelta:
 
 
 class AttemptBudget:
-    """Ends a call of `pass_time` whose chain of alarms would never end."""
+    """Ends a call of `pass_time` whose chain of alarms or activities would never end."""
 
     def __init__(self) -> None:
         self._attempts = 0

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from typing import Any, cast, overload
 
+from .._activities.offline_activities import OfflineActivities
 from .._arguments import Seconds, bytes_of, check_aware, check_text, seconds_of
 from .._errors import HandlerFailedError, HedgerowError, message_of
 from .._from_wire import time_of_ms
@@ -26,6 +27,9 @@ from .versions import NewerStateError
 
 _MAX_DELAY = 100 * 365 * 86_400
 """Maximum seconds for `pass_time` and `advance`. It exceeds the longest delay of an alarm."""
+
+type _Trigger = bytes | pb.ActivityEnd | None
+"""The cause of a step: a message, the end of an activity, or None for an alarm."""
 
 
 class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event]:
@@ -67,6 +71,7 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
         self._stored = state if state is None or isinstance(state, str) else self._json.dump(key, state)
         self._alarm_names = key_state._alarms.keys()
         self._alarms = OfflineAlarms({name: each._alarm_policy for name, each in key_state._alarms.items()})
+        self._activities = OfflineActivities(key, key_state._activities)
         self._turn = threading.Lock()
         self._time: datetime | None = None
         self._is_time_set = False
@@ -176,15 +181,15 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
                 await self._run_async(None, name)
 
     @contextmanager
-    def _logging_failure(self, name: str, logged: set[str]) -> Iterator[None]:
-        """Catches an alarm's `HandlerFailedError`, and logs it unless the same failure is already in `logged`."""
+    def _logging_failure(self, name: str, logged: set[str], noun: str = "alarm") -> Iterator[None]:
+        """Catches an attempt's `HandlerFailedError`, and logs it unless the same failure is already in `logged`."""
         try:
             yield
         except HandlerFailedError as error:
             if (failure := f"{name} {error.message}") not in logged:
                 logged.add(failure)
-                alarm = f"the due alarm {name}".rstrip()
-                logger.warning("%s of %r has failed: %s", alarm, self._key, error.message, exc_info=error.__cause__)
+                what = f"the due {noun} {name}".rstrip()
+                logger.warning("%s of %r has failed: %s", what, self._key, error.message, exc_info=error.__cause__)
 
     def _due_alarms(self) -> Iterator[str]:
         """Yields the names of the alarms that are due now, unless an earlier alarm's handler moves or cancels them."""
@@ -226,15 +231,32 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
         problem = f"{self._key!r} has no alarm {name!r}" if name else f"{self._key!r} has no alarm"
         raise HedgerowError("not_found", f"{problem}: send a message whose step sets one")
 
-    def _run(self, data: bytes | None, alarm_name: str | None = None, max_reply: float = math.inf) -> bytes | None:
+    def _run(self, data: _Trigger, alarm_name: str | None = None, max_reply: float = math.inf) -> bytes | None:
+        """Runs a step, and then the `failed` of each waiting activity that it has canceled."""
+        reply = self._run_step(data, alarm_name, max_reply)
+        for end in self._activities.canceled_ends():
+            with self._logging_failure(end.name, set(), "activity"):
+                self._run_step(end)
+        return reply
+
+    async def _run_async(
+        self, data: _Trigger, alarm_name: str | None = None, max_reply: float = math.inf
+    ) -> bytes | None:
+        reply = await self._run_step_async(data, alarm_name, max_reply)
+        for end in self._activities.canceled_ends():
+            with self._logging_failure(end.name, set(), "activity"):
+                await self._run_step_async(end)
+        return reply
+
+    def _run_step(self, data: _Trigger, alarm_name: str | None = None, max_reply: float = math.inf) -> bytes | None:
         with self._turn_of(data, alarm_name, threading.Event()) as request:
             with self._translating_errors(request):
                 result = self._runner.run(request)
                 reply = _reply_of(result)
             return self._commit(request, reply, result, max_reply)
 
-    async def _run_async(
-        self, data: bytes | None, alarm_name: str | None = None, max_reply: float = math.inf
+    async def _run_step_async(
+        self, data: _Trigger, alarm_name: str | None = None, max_reply: float = math.inf
     ) -> bytes | None:
         with self._turn_of(data, alarm_name, asyncio.Event()) as request:
             with self._translating_errors(request):
@@ -243,10 +265,10 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
             return self._commit(request, reply, result, max_reply)
 
     @contextmanager
-    def _turn_of(self, data: bytes | None, alarm_name: str | None, lost: object) -> Iterator[StepRequest]:
-        """Holds the key's lock during one step, and yields the step's input. `data` is None if an alarm fires.
+    def _turn_of(self, data: _Trigger, alarm_name: str | None, lost: object) -> Iterator[StepRequest]:
+        """Holds the key's lock during one step, and yields the step's input.
 
-        In that case, an error of the block counts as a failed attempt of the alarm.
+        Unless it handles a message, an error of the block counts as a failed attempt.
         """
         firing = self._pending_alarm(alarm_name) if data is None else None
         if not self._turn.acquire(blocking=False):
@@ -258,13 +280,18 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
                 self._time = firing.time
         times = {each.name: each.shown_time for each in self._alarms.pending.values() if each is not firing}
         alarm_time = times.pop(PLAIN_ALARM, None)
+        message, end = (b"", data) if isinstance(data, pb.ActivityEnd) else (data, None)
+        if end is not None:
+            attempt = self._activities.pending[end.id].failed_steps + 1
         try:
             yield StepRequest(
-                self._key, self._stored, data, attempt, alarm_time, lost, self._get_node, self.time, name, times
+                self._key, self._stored, message, attempt, alarm_time, lost, self._get_node, self.time, name, times, end
             )
         except BaseException:
             if firing is not None:
                 self._alarms.count_failure(firing, self.time)
+            if end is not None:
+                self._activities.pending[end.id].fail_step(self.time)
             raise
         finally:
             self._turn.release()
@@ -277,14 +304,15 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
         except NewerStateError as error:
             raise HedgerowError("no_handler", str(error)) from None
         except Exception as error:
-            if (rejection := rejection_of(error)) and request.data is not None:
+            if (rejection := rejection_of(error)) and request.data is not None and request.activity_end is None:
                 raise HedgerowError("rejected", str(rejection)) from error
             raise HedgerowError("handler_failed", message_of(error)) from error
 
     def _commit(self, request: StepRequest, reply: bytes, result: StepResult, max_reply: float) -> bytes | None:
         if len(reply) > max_reply:
             raise HedgerowError("too_large", f"the reply of a call with an id has over {max_reply} bytes: return less")
-        change, requests = result.change, result.alarm_requests
+        change, requests, now = result.change, result.alarm_requests, request.time or self.time
+        self._activities.apply(change, request.activity_end, now)
         if change.delete:
             self._stored = None
             self._alarms.pending.clear()
@@ -292,7 +320,6 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
             self._stored = change.state
         if request.data is None:
             self._alarms.pending.pop(request.alarm_name, None)
-        now = request.time or self.time
         self._change_alarm(PLAIN_ALARM, change, requests.get(PLAIN_ALARM), now)
         for each in () if change.named_alarms is None else change.named_alarms.changes:
             self._change_alarm(each.name, each, requests[each.name], now)

@@ -1,4 +1,4 @@
-"""The `Step` object, through which a handler reads its key and time, and sets alarms."""
+"""The `Step` object, through which a handler reads its key and time, sets alarms, and starts activities."""
 
 from __future__ import annotations
 
@@ -9,10 +9,13 @@ from collections.abc import Callable, Collection, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, Literal, overload
 
+from .._activities.changes import ActivityChanges
 from .._arguments import Seconds, check_aware
 from .named_alarms import Alarm, any_name_of, name_of_alarm
 
 if TYPE_CHECKING:
+    from .._activities.declaration import DeclaredActivity
+    from .._activities.decorator import ActivityFunction
     from .._attach.async_cluster import AsyncAttachedCluster
     from .._attach.cluster import AttachedCluster
 
@@ -59,6 +62,7 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
         time: datetime | None = None,
         alarm_names: Collection[str] = (),
         named_alarm_times: Mapping[str, datetime] | None = None,
+        activities: Mapping[str, DeclaredActivity] | None = None,
     ) -> None:
         self.key = key
         self.time = time or datetime.now(UTC)
@@ -80,6 +84,8 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
         self._alarm_names = alarm_names
         self._named_alarm_times = named_alarm_times
         self._alarm_requests: dict[str, AlarmRequest] = {}
+        self._activities = activities
+        self._activity_changes: ActivityChanges | None = None
         self._deletes = False
         self._has_ended = False
 
@@ -143,16 +149,48 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
         """
         return (self._named_alarm_times or {}).get(self._any_name_of("alarm_time_of", alarm))
 
+    @overload
+    def start(self, activity: ActivityFunction[None, Any], /) -> str: ...
+    @overload
+    def start[Input](self, activity: ActivityFunction[Input, Any], input: Input, /) -> str: ...
+    def start(self, activity: ActivityFunction[Any, Any], input: object = None, /) -> str:
+        """Starts an activity once this step is stored, and returns its new id at once.
+
+        Raises TypeError for an input of another type, ValueError for one with over 64 KiB of JSON, and RuntimeError
+        for an activity that the actor does not declare. The step fails if the actor would have over 1,000 unfinished
+        activities.
+
+        Example:
+            self.charging = step.start(Order.charge, 900)
+        """
+        return self._changed_activities("start").start(activity, input)
+
+    def cancel(self, id: str) -> None:
+        """Requests the end of an activity. No further attempt begins, and a running one gets its `lost`.
+
+        Its `done` follows if it still returns a result, and otherwise its `failed`. An empty or unknown id is ignored.
+
+        Example:
+            step.cancel(self.charging)
+        """
+        self._changed_activities("cancel").cancel(id)
+
     def delete(self) -> None:
         """Deletes the key's state and all its alarms. The next message begins with the initial state.
 
-        No alarm fires afterwards, so let an alarm finish your cleanup first, and call this there.
+        It cancels the actor's activities without their `done` or `failed`, also those of this step. So let an
+        activity finish your cleanup first, and call this in its `done`.
 
         Example:
             step.delete()
         """
         self._check_running("delete")
         self._deletes = True
+
+    def _changed_activities(self, method: str) -> ActivityChanges:
+        self._check_running(method)
+        self._activity_changes = self._activity_changes or ActivityChanges(self._activities or {})
+        return self._activity_changes
 
     def _settable_name_of(self, method: str, alarm: Alarm[Any, object] | None) -> str:
         self._check_running(method)

@@ -33,6 +33,8 @@ class StepRequest(NamedTuple):
     alarm_name: str = PLAIN_ALARM
     """The alarm that fires, if there is no message."""
     named_alarm_times: Mapping[str, datetime] | None = None
+    activity_end: pb.ActivityEnd | None = None
+    """Set if the step is the `done` or `failed` of an activity. `data` is then empty."""
 
 
 class StepResult(NamedTuple):
@@ -70,17 +72,23 @@ class StepRunner:
         return self._result_of(request, loaded, step, returned)
 
     def _begin(self, request: StepRequest) -> tuple[LoadedState, Step[Any]]:
-        key, state, data, attempt, alarm_time, lost, get_node, time, alarm_name, named_times = request
+        key, state, data, attempt, alarm_time, lost, get_node, time, alarm_name, named_times, _ = request
         if data is None and alarm_name == PLAIN_ALARM:
             alarm_time = None
         handles_alarm, names = self._handlers._on_alarm is not None, self._handlers._alarms
-        step = Step(key, attempt, alarm_time, lost, get_node, handles_alarm, time, names, named_times)
+        activities = self._handlers._activities
+        step = Step(key, attempt, alarm_time, lost, get_node, handles_alarm, time, names, named_times, activities)
         loaded = self._json.load(key, state)
         self._json.check_no_rename(key, loaded)
         self._json.check_stored_fields(key, loaded, self._warnings)
         return loaded, step
 
     def _call_handler(self, request: StepRequest, loaded: LoadedState, step: Step[Any]) -> object:
+        if (end := request.activity_end) is not None:
+            if end.name not in self._handlers._activities:
+                problem = f"the activity {end.name!r} of {request.key!r} has no handler"
+                raise RuntimeError(f"{problem}: add it with @hedgerow.activity")
+            return self._handlers._activities[end.name].end(loaded.value, step, end)
         if request.data is not None:
             return self._handlers._on_message(loaded.value, request.data, step)
         if (name := request.alarm_name) != PLAIN_ALARM:
@@ -92,22 +100,24 @@ class StepRunner:
         return self._handlers._on_alarm(loaded.value, step)
 
     def _result_of(self, request: StepRequest, loaded: LoadedState, step: Step[Any], returned: object) -> StepResult:
-        # An alarm's return value is ignored, unless it is a coroutine. That was never awaited, so its work is not
-        # done, and it is passed on to fail the step as a bad reply.
-        reply = returned if request.data is not None or inspect.iscoroutine(returned) else None
+        # Only a message has a reply. But a coroutine was never awaited, so its work is not done, and it is passed on
+        # to fail the step as a bad reply.
+        is_message = request.data is not None and request.activity_end is None
+        reply = returned if is_message or inspect.iscoroutine(returned) else None
         if step._deletes:
             return StepResult(reply, pb.StepChange(delete=True), {})
         state = self._json.dump_changed(request.key, loaded, self._warnings)
-        # The key has no state, and the node would drop its alarm. So store the initial state, although it is unchanged.
-        if state is None and request.state is None and _sets_alarm(step):
+        # An alarm or activity needs a stored state. So store the initial state, although it is unchanged.
+        if state is None and request.state is None and _needs_state(step):
             state = self._json.dump(request.key, loaded.value)
         if state is None and request.state is None:
             self._json.check_defaults(request.key, loaded, self._warnings)
         return StepResult(reply, _change_of(state, step), step._alarm_requests)
 
 
-def _sets_alarm(step: Step[Any]) -> bool:
-    return any(each != "cancel" for each in step._alarm_requests.values())
+def _needs_state(step: Step[Any]) -> bool:
+    starts_activity = step._activity_changes is not None and bool(step._activity_changes.started)
+    return starts_activity or any(each != "cancel" for each in step._alarm_requests.values())
 
 
 def _change_of(state: str | None, step: Step[Any]) -> pb.StepChange:
@@ -120,6 +130,8 @@ def _change_of(state: str | None, step: Step[Any]) -> pb.StepChange:
             _write_request(named[-1], request, step.time)
     if named:
         change.named_alarms = pb.NamedAlarmChanges(changes=named)
+    if (activities := step._activity_changes) is not None:
+        change.started_activities, change.canceled_activities = activities.started, list(activities.canceled)
     return change
 
 

@@ -10,6 +10,9 @@ from typing import Any
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
+from .._activities.limits import DEFAULT_ACTIVITY_GRACE
+from .._arguments import Seconds, seconds_of
+
 
 @dataclass(frozen=True)
 class Settings:
@@ -23,6 +26,7 @@ class Settings:
     database: str = "default"
     schema: str = "hedgerow"
     threads: int = 8
+    activity_grace: Seconds = DEFAULT_ACTIVITY_GRACE
 
     @property
     def addresses(self) -> Sequence[str]:
@@ -43,6 +47,10 @@ def read_settings() -> Settings:
     found = Settings(**{key.lower(): value for key, value in given.items()})
     if type(found.threads) is not int or found.threads < 1:
         raise ImproperlyConfigured(f'HEDGEROW["THREADS"] is {found.threads!r}: give an integer from 1')
+    try:
+        seconds_of('HEDGEROW["ACTIVITY_GRACE"]', found.activity_grace, 0)
+    except (TypeError, ValueError) as error:
+        raise ImproperlyConfigured(error) from None
     if "DATABASE" in given and found.database not in settings.DATABASES:
         raise ImproperlyConfigured(f'HEDGEROW["DATABASE"] is {found.database!r}: give an alias of DATABASES')
     return found

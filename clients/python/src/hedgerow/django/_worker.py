@@ -5,6 +5,7 @@ from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from .._actors.declaration import declaration_of
 from .._attach.cluster import attach
 from .._cluster import Cluster, connect
 from ._client import worker_clients
@@ -18,9 +19,18 @@ def running_worker(address: str | Sequence[str], actors: Mapping[str, type], **o
     """`options` are those of `connect`. Without actors the worker does not attach, so any node serves it."""
     client: Cluster
     if actors:
-        threads = read_settings().threads
+        found = read_settings()
+        for kind in actors.values():
+            for activity in declaration_of(kind).key_state._activities.values():
+                # Each attempt may keep a connection, and the usual 100 would take all that PostgreSQL has.
+                activity.default_max_concurrent = found.threads
         client = attach(
-            address, actors=actors.values(), max_handler_threads=threads, handler_context=as_request, **options
+            address,
+            actors=actors.values(),
+            activity_grace=found.activity_grace,
+            max_handler_threads=found.threads,
+            handler_context=as_request,
+            **options,
         )
         client._async._process.expect_unstoppable_steps()
     else:

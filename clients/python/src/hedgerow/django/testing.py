@@ -10,15 +10,15 @@ from django.test import TransactionTestCase
 
 from .._actors.queued_call import QueuedCall
 from .._arguments import Seconds
-from ..testing import Node, start_node
-from ._client import worker_clients
+from ..testing import Node, OfflineActor, start_node
+from ._client import Id, _text_of, worker_clients
 from ._declarations import discover
 from ._node import store_flags
 from ._offline import offline_cluster
 from ._settings import read_settings
 from ._worker import running_worker
 
-__all__ = ["NodeTestCase", "pass_time", "queued_calls", "run_queued_calls"]
+__all__ = ["NodeTestCase", "offline_actor", "pass_time", "queued_calls", "run_queued_calls"]
 
 _QUEUE_TIMEOUT = 60
 """Seconds for which a test waits for its worker."""
@@ -34,7 +34,7 @@ def queued_calls() -> list[QueuedCall]:
 def run_queued_calls() -> None:
     """Runs the queued calls and the due alarms. Raises if a call fails or is rejected.
 
-    With a node, it waits until the worker has run the calls. Alarms then fire by themselves.
+    With a node, it waits until the worker has run the calls. Alarms and activities then run by themselves.
     """
     if os.getpid() not in worker_clients:
         return offline_cluster().pass_time(0)
@@ -47,14 +47,22 @@ def run_queued_calls() -> None:
     return None
 
 
-def pass_time(delay: Seconds) -> None:
+def pass_time(delay: Seconds, *, run_activities: bool = False) -> None:
     """Runs the queued calls, and moves the actors' clock without waiting. Each alarm fires at its own time.
 
-    An alarm's failure is logged, and the alarm is retried. `timezone.now()` does not change.
+    An alarm's failure is logged, and the alarm is retried. `timezone.now()` does not change. Activities wait,
+    unless `run_activities` runs them in the same way.
     """
     if os.getpid() in worker_clients:
         raise RuntimeError("a real node follows the real time: fire the alarm with the node's ring_alarm")
-    offline_cluster().pass_time(delay)
+    offline_cluster().pass_time(delay, run_activities=run_activities)
+
+
+def offline_actor[Actor](actor_type: type[Actor], id: Id) -> OfflineActor[Actor]:
+    """Returns the actor that `get_actor` calls without a node, so the test can list and end its activities."""
+    if os.getpid() in worker_clients:
+        raise RuntimeError("with a real node the worker runs the activities: list them with cluster.inspect_actor")
+    return offline_cluster().actor(actor_type, _text_of(id))
 
 
 class NodeTestCase(TransactionTestCase):

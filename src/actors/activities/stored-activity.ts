@@ -52,6 +52,8 @@ export interface StoredActivity extends StoredAlarm {
   readonly crashedToken?: string;
   /** Set while an import is incomplete, in milliseconds since the epoch: see `isHeld`. */
   readonly heldUntil?: number;
+  /** Only in a discarded row that lists a step's cancellations: their ids. Its end applies them. */
+  readonly cancels?: readonly string[];
   readonly running?: HeldAttempt;
   readonly outcome?: ActivityOutcome;
   /** With `outcome`: the attempts of `done` or `failed`. Without `at` they have stopped. */
@@ -184,6 +186,7 @@ function isActivity(fields: Fields): boolean {
     isTime(startedAt) &&
     [at, fields.heldUntil].every((each) => each === undefined || isTime(each)) &&
     [attempts, unended, blamed].every((each) => each === undefined || isCount(each)) &&
+    (fields.cancels === undefined || isIdList(fields.cancels)) &&
     (running === undefined || isHeldAttempt((running ?? {}) as Fields)) &&
     (outcome === undefined || isOutcome((outcome ?? {}) as Fields))
   );
@@ -202,6 +205,10 @@ function isHeldAttempt({ token, worker, process, sequence, since, policy }: Fiel
 
 function isOutcome({ kind, result, code = "" }: Fields): boolean {
   return OUTCOME_KINDS.includes(kind) && (kind !== "result" || isText(result)) && isText(code);
+}
+
+function isIdList(value: unknown): boolean {
+  return Array.isArray(value) && value.every((id) => typeof id === "string" && isActivityId(id));
 }
 
 function isText(value: unknown): boolean {

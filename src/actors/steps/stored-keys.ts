@@ -12,6 +12,7 @@ import { OMITTED_VALUE } from "../../store/small-values.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { ActivityChange } from "../activities/owner/activity-change.ts";
 import { ActivityCommit } from "../activities/owner/activity-commit.ts";
+import type { RowAccess, VersionedRow } from "../activities/owner/cancellations.ts";
 import type { CallRecord } from "./call-records.ts";
 import { StateCache } from "./state-cache.ts";
 import { directWriteError, keyMovedError } from "../../owners/step-errors.ts";
@@ -174,11 +175,15 @@ export class StoredKeys {
     return entry === undefined || entry.deleted ? null : entry;
   }
 
-  /** Replaces such a row if it still has `version`. Returns its new version, or null. Throws like `commit`. */
-  async putRow(
-    owned: OwnedKey,
-    { key, value, version }: { key: string; value: string; version: string },
-  ): Promise<string | null> {
+  /** Reads and writes such rows. Its writes are fenced, and throw like `commit`. */
+  accessOf(owned: OwnedKey): RowAccess {
+    return {
+      read: (rows) => this.#readRows(owned, rows, null),
+      put: (row) => this.#putRow(owned, row),
+    };
+  }
+
+  async #putRow(owned: OwnedKey, { key, value, version }: VersionedRow): Promise<string | null> {
     const leave = this.#commits.enter();
     try {
       const options = { ifVersion: version, fence: this.fenceOf(owned) };
@@ -214,20 +219,21 @@ export class StoredKeys {
   async commit(
     owned: OwnedKey,
     stored: StoredKey,
-    given: KeyChange,
+    change: KeyChange,
     checked: CheckedRows = "both",
   ): Promise<StoredKey | null> {
     const { clock, random } = this.options;
     const checkedAt = clock.now();
     const activities =
-      given.activities && new ActivityCommit(owned.key, stored, given.activities, random);
-    const change = activities ? { ...given, named: activities.namedAlarmsAfter(given) } : given;
+      change.activities &&
+      new ActivityCommit(this.accessOf(owned), owned.key, stored, change.activities, random);
     const leave = this.#commits.enter();
     try {
       const written = await this.#transact(owned, stored, change, checked, activities);
       const state = rowAfter(stored.state, change.state, written);
       const alarm = rowAfter(stored.alarm, change.alarm, written);
-      const named = stored.named && rowAfter(stored.named, change.named, written);
+      const namedAfter = activities ? activities.namedAlarmsAfter(change) : change.named;
+      const named = stored.named && rowAfter(stored.named, namedAfter, written);
       const committed = {
         state,
         alarm,
@@ -239,6 +245,7 @@ export class StoredKeys {
       if (checked === "both") this.#cache.set(owned.key, committed);
       else this.forget(owned.key);
       if (typeof change.state === "string") this.options.onStateStored(owned.key, change.state);
+      if (activities) await activities.finish();
       return committed;
     } catch (error) {
       this.forget(owned.key);
@@ -343,8 +350,9 @@ export class StoredKeys {
     activities: ActivityCommit | undefined,
   ): Promise<PutResult> {
     const { key } = owned;
-    if (activities) await activities.readCanceled((rows) => this.#readRows(owned, rows, null));
-    const transaction = transactionOf(key, change, this.conditionsOf(key, stored, checked));
+    if (activities) await activities.prepare();
+    const rows = activities ? { ...change, named: activities.namedAlarmsAfter(change) } : change;
+    const transaction = transactionOf(key, rows, this.conditionsOf(key, stored, checked));
     try {
       return await this.options.log.writer.transactStep(
         activities?.addTo(transaction) ?? transaction,

@@ -20,8 +20,6 @@ export interface EndingRow {
   readonly id: string;
   readonly version: string;
   readonly hasInputRow: boolean;
-  /** Whether the marker counts it. */
-  readonly isCounted: boolean;
 }
 
 /** What a commit does to its key's activities. */
@@ -81,7 +79,7 @@ export function activityProblemOf(
   if (first === undefined) return null;
   if (state === null) return "starts an activity for a key without a state: give a state too";
 
-  const unfinished = (markerOf(stored.named.value)?.count ?? 0) - (ended?.isCounted ? 1 : 0);
+  const unfinished = (markerOf(stored.named.value)?.count ?? 0) - (ended ? 1 : 0);
   const count = unfinished + startedActivities.length;
   if (count > MAX_ACTOR_ACTIVITIES)
     return `would leave the actor with ${count} unfinished activities, and the limit is ${MAX_ACTOR_ACTIVITIES}: start the next ones in \`done\`, or use more actors`;

@@ -1,8 +1,7 @@
-import type { LogEntry, Transaction } from "../../../api/keys.ts";
+import type { Transaction } from "../../../api/keys.ts";
 import { HedgerowError } from "../../../errors.ts";
 import { invalidStepError } from "../../../owners/step-errors.ts";
-import type { Random } from "../../../runtime/runtime.ts";
-import { OMITTED_VALUE } from "../../../store/small-values.ts";
+import { type Random, uuidOf } from "../../../runtime/runtime.ts";
 import type { NamedAlarms } from "../../alarms/stored-alarm.ts";
 import type { KeyChange, KeyRows } from "../../steps/stored-keys.ts";
 import { markerOf, withMarker } from "../activity-marker.ts";
@@ -10,77 +9,63 @@ import {
   activityNameOf,
   activityRowOf,
   canceledActivity,
+  endedActivity,
   formatActivity,
   inputRowOf,
   MAX_INLINE_INPUT,
-  parseActivity,
+  type StoredActivity,
 } from "../stored-activity.ts";
 import { type ActivityChange, usedIdProblem } from "./activity-change.ts";
+import { Cancellations, type RowAccess, type VersionedRow } from "./cancellations.ts";
 
-/** Maximum commits of one step. Each further one follows a change of a row that the step cancels. */
-const MAX_COMMITS = 30;
-/** Rows that are read at once. It limits the memory for those that have a result. */
-const ROWS_PER_READ = 250;
+/** After this many commits have met a changed row, the step stores a list of its cancellations instead. */
+const MAX_CONFLICTS = 3;
+/** The name of the row with that list. No user's activity has it. */
+const LIST_NAME = "(cancellations)";
 
-/** Reads the newest versions of rows. A value above 64 KiB is omitted. */
-type RowReader = (rows: readonly string[]) => Promise<(LogEntry | undefined)[]>;
-
-interface VersionedRow {
-  readonly key: string;
-  readonly value: string;
-  readonly version: string;
-}
-
-/** The part of one step's commit that concerns activities: their rows, and the marker. */
+/** The part of one step's commit that concerns activities: their rows, and the marker. See "The owner" in DESIGN.md. */
 export class ActivityCommit {
   readonly #life: string;
+  readonly #cancellations: Cancellations;
   /** The ids of the stored activities that the step may still have to cancel. */
   #uncanceled: readonly string[];
-  #cancellations: readonly VersionedRow[] = [];
-  #commits = 0;
+  #canceledRows: readonly VersionedRow[] = [];
+  #conflicts = 0;
 
   constructor(
+    access: RowAccess,
     private readonly key: string,
     private readonly stored: KeyRows,
-    private readonly activities: ActivityChange,
-    random: Random,
+    private readonly change: ActivityChange,
+    private readonly random: Random,
   ) {
     const marker = markerOf(stored.named?.value);
     this.#life = marker?.life ?? newLife(random);
-    const started = new Set(activities.started.map(({ id }) => id));
-    this.#uncanceled = marker === null ? [] : [...activities.canceled.difference(started)];
+    this.#cancellations = new Cancellations(access, key, this.#life, change.now);
+    const started = new Set(change.started.map(({ id }) => id));
+    this.#uncanceled = marker === null ? [] : [...change.canceled.difference(started)];
+  }
+
+  /** Reads the rows that the step cancels. Call it before each commit. */
+  async prepare(): Promise<void> {
+    const rows = this.#storesList ? null : await this.#cancellations.read(this.#uncanceled);
+    this.#canceledRows = [...(rows?.values() ?? [])];
+    if (rows !== null) this.#uncanceled = [...rows.keys()];
   }
 
   /** The named alarms after the commit. A step that only cancels rewrites the marker, so its commit is never empty. */
   namedAlarmsAfter({ state, named }: KeyChange): NamedAlarms | null | undefined {
-    const { started, ended } = this.activities;
-    if (state === null || ended?.isCounted === false) return named;
+    const { started, ended } = this.change;
+    if (state === null) return named;
     const before = this.stored.named?.value;
-    const count = (markerOf(before)?.count ?? 0) + started.length - (ended ? 1 : 0);
+    const added = started.length + (this.#storesList ? 1 : 0) - (ended ? 1 : 0);
+    const count = (markerOf(before)?.count ?? 0) + added;
     return withMarker(named === undefined ? before : named, { life: this.#life, count });
-  }
-
-  /** Reads the rows that the step cancels. Call it before each commit. */
-  async readCanceled(read: RowReader): Promise<void> {
-    const cancellations: VersionedRow[] = [];
-    const uncanceled: string[] = [];
-    for (let start = 0; start < this.#uncanceled.length; start += ROWS_PER_READ) {
-      const ids = this.#uncanceled.slice(start, start + ROWS_PER_READ);
-      const entries = await read(ids.map((id) => activityRowOf({ key: this.key, id })));
-      for (const [i, id] of ids.entries()) {
-        const cancellation = this.#cancellationOf(entries[i]);
-        if (cancellation === null) continue;
-        cancellations.push(cancellation);
-        uncanceled.push(id);
-      }
-    }
-    this.#cancellations = cancellations;
-    this.#uncanceled = uncanceled;
   }
 
   addTo(transaction: Transaction): Transaction {
     const { key } = this;
-    const { ended } = this.activities;
+    const { started, ended } = this.change;
     const conditions = [...(transaction.if ?? [])];
     const put = [...(transaction.put ?? [])];
     const deleted = [...(transaction.delete ?? [])];
@@ -89,55 +74,59 @@ export class ActivityCommit {
       conditions.push({ key: activityRowOf(name), version: ended.version });
       deleted.push(activityRowOf(name), ...(ended.hasInputRow ? [inputRowOf(name)] : []));
     }
-    for (const { key: row, value, version } of [...this.#cancellations, ...this.#newRows()]) {
+    for (const { key: row, value, version } of [...this.#canceledRows, ...this.#newRows()]) {
       conditions.push({ key: row, version });
       put.push({ key: row, value });
     }
-    for (const { id, input } of this.activities.started)
+    for (const { id, input } of started)
       if (input.length > MAX_INLINE_INPUT) put.push({ key: inputRowOf({ key, id }), value: input });
     return { if: conditions, put, delete: deleted };
   }
 
   /**
    * Whether the commit may be repeated after this error, since only a canceled row has changed. Throws `handler_failed`
-   * if a new row exists already, and `unavailable` if the canceled rows keep changing.
+   * if a new row exists already.
    */
   mayRepeatAfter(error: unknown): boolean {
     if (!HedgerowError.is(error, "conflict")) return false;
     const { id = "" } = activityNameOf(error.key ?? "") ?? {};
-    if (this.activities.started.some((each) => each.id === id))
+    if (this.change.started.some((each) => each.id === id))
       throw invalidStepError(this.key, usedIdProblem(id));
     if (!this.#uncanceled.includes(id)) return false;
-    if (++this.#commits < MAX_COMMITS) return true;
-    const problem = "the activities that it cancels keep changing";
-    throw new HedgerowError("unavailable", `${problem}: try again, or cancel fewer in one step`);
+    this.#conflicts++;
+    return true;
   }
 
-  /** null if the row needs no change, now or later. Only a row with a result is large. */
-  #cancellationOf(entry: LogEntry | undefined): VersionedRow | null {
-    if (entry === undefined || entry.deleted || entry.value === OMITTED_VALUE) return null;
-    const before = parseActivity(entry.value);
-    const after =
-      before.life === this.#life ? canceledActivity(before, this.activities.now) : before;
-    if (after === before) return null;
-    return { key: entry.key, value: formatActivity(after), version: entry.version };
+  /** Call it after the commit. Never rejects. */
+  async finish(): Promise<void> {
+    if (!this.#storesList) return;
+    // The step is stored. The end of the list's row repeats these writes, and reports their errors.
+    await this.#cancellations.writeEach(this.#uncanceled).catch(() => {});
+  }
+
+  get #storesList(): boolean {
+    return this.#conflicts >= MAX_CONFLICTS;
   }
 
   #newRows(): VersionedRow[] {
-    const { started, canceled, setBy } = this.activities;
-    const now = Math.floor(this.activities.now);
-    return started.map(({ id, name, input }) => {
-      const activity = {
-        name,
-        life: this.#life,
-        startedAt: now,
-        at: now,
-        ...(input.length <= MAX_INLINE_INPUT && { input }),
-        ...(setBy !== undefined && { setBy }),
-      };
-      const value = formatActivity(canceled.has(id) ? canceledActivity(activity, now) : activity);
-      return { key: activityRowOf({ key: this.key, id }), value, version: "" };
+    const { started, canceled, setBy } = this.change;
+    const now = Math.floor(this.change.now);
+    const shared = { life: this.#life, startedAt: now, at: now, ...(setBy && { setBy }) };
+    const rowOf = (id: string, activity: StoredActivity) => ({
+      key: activityRowOf({ key: this.key, id }),
+      value: formatActivity(activity),
+      version: "",
     });
+    const rows = started.map(({ id, name, input }) => {
+      const activity = { name, ...shared, ...(input.length <= MAX_INLINE_INPUT && { input }) };
+      return rowOf(id, canceled.has(id) ? canceledActivity(activity, now) : activity);
+    });
+    if (!this.#storesList) return rows;
+    const list = { name: LIST_NAME, ...shared, input: "null", cancels: this.#uncanceled };
+    return [
+      ...rows,
+      rowOf(uuidOf(this.random.id()), endedActivity(list, { kind: "discarded" }, now)),
+    ];
   }
 }
 

@@ -4,6 +4,7 @@ import { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
 import type { OwnTurn } from "../../../owners/key-messages.ts";
 import { directWriteError, keyMovedError } from "../../../owners/step-errors.ts";
 import { MAX_ACTIVITY_BYTES } from "../../../portable/actors/activity-limits.ts";
+import { STATE_GRACE_MS } from "../../alarms/alarm-sweep.ts";
 import type { AlarmAttemptsOptions } from "../../alarms/attempts/alarm-attempts.ts";
 import { isExhausted, MAX_UNENDED, PLAIN_RETRIES } from "../../alarms/attempts/alarm-retries.ts";
 import { queuedShareOf } from "../../alarms/attempts/alarm-slots.ts";
@@ -26,8 +27,15 @@ import { healthOf, type StoredAlarm } from "../../alarms/stored-alarm.ts";
 import { stateForStep, stepChangeOf } from "../../steps/key-change.ts";
 import type { KeyChange, StoredKey } from "../../steps/stored-keys.ts";
 import { markerOf } from "../activity-marker.ts";
-import { failureOf, stoppedActivity } from "../stored-activity.ts";
+import {
+  activityRowOf,
+  failureOf,
+  inputRowOf,
+  isHeld,
+  stoppedActivity,
+} from "../stored-activity.ts";
 import { ActivityRow } from "./activity-row.ts";
+import { Cancellations } from "./cancellations.ts";
 
 /** Milliseconds that `done` or `failed` may take, as for a queued call. */
 const END_TIMEOUT_MS = 30_000;
@@ -64,7 +72,7 @@ interface Attempt extends Ending, CountedAttempt {
   readonly input: string | null;
 }
 
-/** "stale": another writer has changed the key since it was cached, and nothing has counted. */
+/** "stale": another writer may have changed the key since it was cached, and nothing has counted. */
 type PassResult = EndResult | "stale";
 
 /** Runs `done` and `failed`, and deletes the rows of activities. The attempts are counted like those of an alarm. */
@@ -95,6 +103,7 @@ export class ActivityEnds {
     const row = await ActivityRow.read(keys, turn, cue.id);
     const { at, attempts } = row?.activity.ending ?? {};
     if (row?.activity.outcome === undefined || at === undefined) return "ended";
+    if (isHeld(row.activity, this.#wallMs())) return "waits";
     // The first attempt is due at once, even if another node's clock is ahead.
     if (attempts !== undefined && at > this.#wallMs()) return "waits";
 
@@ -122,13 +131,22 @@ export class ActivityEnds {
 
   /** Returns null if the activity needs its handler, and a process has that. */
   async #endWithoutStep(ending: Ending): Promise<PassResult | null> {
-    const { runner, versions, outages } = this.options;
+    const { keys, runner, versions, outages } = this.options;
     const { turn, prefix, row, stored } = ending;
     const { activity } = row;
     const { key } = turn.owned;
     if (markerOf(stored.named?.value)?.life !== activity.life)
-      return await this.#delete(ending, false);
-    if (activity.outcome?.kind === "discarded") return await this.#delete(ending, true);
+      return await this.#purgeOrphan(ending);
+    if (activity.outcome?.kind === "discarded") {
+      const cancellations = new Cancellations(
+        keys.accessOf(turn.owned),
+        key,
+        activity.life,
+        this.#wallMs(),
+      );
+      await cancellations.writeEach(activity.cancels ?? []);
+      return await this.#delete(ending);
+    }
 
     const declared = runner.awaitsProcess?.(prefix) ? undefined : runner.activities?.(prefix);
     const handlers = declared?.get(activity.name);
@@ -136,7 +154,7 @@ export class ActivityEnds {
       return "waits";
     const hasResult = activity.outcome?.kind === "result";
     if (!(hasResult ? handlers.hasDone : handlers.hasFailed)) {
-      if (hasResult || activity.canceled) return await this.#delete(ending, true);
+      if (hasResult || activity.canceled) return await this.#delete(ending);
       await row.write(stoppedActivity(activity));
       this.#warner.warn("stopped", STOPPED, this.#fieldsOf(ending, activity));
       return "ended";
@@ -147,8 +165,19 @@ export class ActivityEnds {
     return "ended";
   }
 
-  async #delete({ turn, row, stored }: Ending, isCounted: boolean): Promise<PassResult> {
-    const ended = row.asEnding(isCounted) ?? undefined;
+  /** Purges an activity whose actor was deleted, by the rules of the leader's `OrphanSweeper`. */
+  async #purgeOrphan({ turn, id, row, stored, isCached }: Ending): Promise<PassResult> {
+    if (isCached) return "stale";
+    const mayBeCopied = stored.named?.version === "";
+    if (mayBeCopied && this.#wallMs() - row.timestamp / 1e3 < STATE_GRACE_MS) return "waits";
+    const name = { key: turn.owned.key, id };
+    turn.enterStage("commit");
+    await this.options.keys.purge(turn.owned, [activityRowOf(name), inputRowOf(name)]);
+    return "ended";
+  }
+
+  async #delete({ turn, row, stored }: Ending): Promise<PassResult> {
+    const ended = row.asEnding() ?? undefined;
     const activities = { started: [], canceled: new Set<string>(), ended, now: this.#wallMs() };
     turn.enterStage("commit");
     return (await this.options.keys.commit(turn.owned, stored, { activities })) ? "ended" : "stale";
@@ -235,7 +264,7 @@ export class ActivityEnds {
         timeMs: Math.floor(now),
       }),
       (outcome, now) => {
-        const ended = row.asEnding(true);
+        const ended = row.asEnding();
         return (
           ended && stepChangeOf(this.options.runner, { prefix, key, stored, ended }, outcome, now)
         );
@@ -267,7 +296,7 @@ export class ActivityEnds {
     const { keys, metrics } = this.options;
     const { turn, row, stored, before, isCached } = attempt;
     // The row's version may have changed after the handler's end, when the attempt was stored as no longer alone.
-    const ended = row.asEnding(true);
+    const ended = row.asEnding();
     if (change?.activities === undefined || ended === null) return "ended";
     try {
       const activities = { ...change.activities, ended };

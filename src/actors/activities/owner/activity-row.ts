@@ -24,6 +24,8 @@ export class ActivityRow {
     readonly id: string,
     /** The value that was read. */
     readonly activity: StoredActivity,
+    /** In microseconds since the epoch. */
+    readonly timestamp: number,
     version: string,
   ) {
     this.#version = version;
@@ -35,7 +37,14 @@ export class ActivityRow {
     const entry = await keys.readRow(owned, activityRowOf({ key: owned.key, id }), memory);
     if (entry === null) return null;
     memory.countOther(entry.value.length);
-    return new ActivityRow(keys, turn, id, parseActivity(entry.value), entry.version);
+    return new ActivityRow(
+      keys,
+      turn,
+      id,
+      parseActivity(entry.value),
+      entry.timestamp,
+      entry.version,
+    );
   }
 
   /** Returns null if the input's own row is gone. */
@@ -52,11 +61,11 @@ export class ActivityRow {
   }
 
   /** The row for the commit that deletes it; null if another writer has replaced it. */
-  asEnding(isCounted: boolean): EndingRow | null {
+  asEnding(): EndingRow | null {
     const { id, activity } = this;
     const version = this.#version;
     if (version === null) return null;
-    return { id, version, hasInputRow: activity.input === undefined, isCounted };
+    return { id, version, hasInputRow: activity.input === undefined };
   }
 
   writeEnding(ending: StoredAlarm): Promise<boolean> {
@@ -70,7 +79,7 @@ export class ActivityRow {
     const written = this.settled().then(async () => {
       if (this.#version === null) return false;
       const value = formatActivity(activity);
-      this.#version = await this.keys.putRow(owned, { key, value, version: this.#version });
+      this.#version = await this.keys.accessOf(owned).put({ key, value, version: this.#version });
       this.isChanged = true;
       return this.#version !== null;
     });

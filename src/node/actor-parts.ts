@@ -1,5 +1,5 @@
 import type { StepRunner } from "../api/step-runner.ts";
-import type { LockLeases } from "../claims/locks/lock-leases.ts";
+import type { Locks } from "../claims/locks/locks.ts";
 import type { Log } from "../keys/log.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type Family, metrics } from "../observe/families.ts";
@@ -43,7 +43,8 @@ interface ActorPartsOptions extends PartContext {
   readonly access: NodeAccess & LeaderAccess;
   readonly store: Store | null;
   readonly log: Log;
-  readonly leases: LockLeases;
+  /** Throws at each use if there is no store. */
+  readonly locks: Pick<Locks, "leases">;
   /** null if keys have no owners. */
   readonly owners: Owners | null;
   /** Returns `owners`, or throws an error that says how to give keys owners. */
@@ -71,7 +72,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
     const owning = { ...stored, owners, steps: keySteps };
     const locks = {
       lockRows: store.lock,
-      leases: options.leases,
+      leases: options.locks.leases,
       clusterLeaseMs: options.config.leaseMs,
     };
     activities = add(new Activities({ ...owning, ...locks }));

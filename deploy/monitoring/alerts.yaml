@@ -275,6 +275,25 @@ groups:
           summary: Alarms under {{ $labels.prefix }} of {{ $labels.job }} are due, but do not fire in time.
           description: '"hedgerow alarms --late" lists the keys. Check that their owners run, and have a handler for alarms.'
           runbook: docs/operate/runbook.md#an-alarm-is-late-or-failed
+      - alert: HedgerowActivitiesFailed
+        expr: |
+          max by (namespace, job, prefix, name) (last_over_time(hedgerow_activities{phase="failed"}[3m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Activities {{ $labels.name }} under {{ $labels.prefix }} of {{ $labels.job }} have stopped, or have failed ten times.
+          description: '"hedgerow activities --failed" shows the errors, and the fix for each cause.'
+          runbook: docs/operate/runbook.md#an-activity-is-late-or-failed
+      - alert: HedgerowActivitiesLate
+        expr: |
+          max by (namespace, job, prefix, name) (last_over_time(hedgerow_activities{phase="late"}[3m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Activities {{ $labels.name }} under {{ $labels.prefix }} of {{ $labels.job }} are due, but do not run or end in time.
+          description: '"hedgerow activities --late" says whether no process declares them, or all are at their limit.'
+          runbook: docs/operate/runbook.md#an-activity-is-late-or-failed
       # A service that expects rejections can route phase="rejected" away.
       - alert: HedgerowQueuedCallsStuck
         expr: |

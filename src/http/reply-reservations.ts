@@ -27,11 +27,13 @@ function pageBytesOf({ limit, pageToken }: GetRequest | ListRequest): number {
   return pageToken === undefined ? maxReplyBytesFor(limit) : MAX_ENTRY_BYTES;
 }
 
-/** An operator's calls that read a state, or a page of alarms or queued calls. */
+/** An operator's calls that read a state, or a page of alarms, activities or queued calls. */
 const ACTOR_READS: ReadonlySet<DescMethod> = new Set([
   CLIENT_METHODS.getActor,
   CLIENT_METHODS.alarms,
   CLIENT_METHODS.retryAlarms,
+  CLIENT_METHODS.listActivities,
+  CLIENT_METHODS.retryActivities,
   CLIENT_METHODS.listQueuedCalls,
 ]);
 

@@ -6,6 +6,7 @@ import { type Family, metrics } from "../observe/families.ts";
 import type { TraceCall } from "../observe/trace-context.ts";
 import type { Owners } from "../owners/owners.ts";
 import { ActivityAdmin } from "../actors/activities/admin/activity-admin.ts";
+import { activityMetrics } from "../actors/activities/admin/activity-metrics.ts";
 import { Activities } from "../actors/activities/activities.ts";
 import { ActorAdmin } from "../actors/admin/actor-admin.ts";
 import { ClusterSteps } from "../actors/admin/cluster-steps.ts";
@@ -100,6 +101,7 @@ export function createActorParts(options: ActorPartsOptions): ActorParts {
       ...own.metrics(),
       ...(owners?.messages.memory.metrics() ?? []),
       ...(alarms?.metrics() ?? []),
+      ...(activities ? activityMetrics(activities) : []),
       ...inboxMetrics.families(),
       ...restoreHoldMetrics(access.restoreHold),
     ],

@@ -6602,6 +6602,18 @@ type ActivityCounts = Message<"hedgerow.v1.ActivityCounts"> & {
      * @generated from field: google.protobuf.Duration longest_wait = 11;
      */
     longestWait?: Duration | undefined;
+    /**
+     * The cause of `late`, and its fix. Empty if that is 0.
+     *
+     * @generated from field: string late_cause = 12;
+     */
+    lateCause: string;
+    /**
+     * The same for `late_ending`.
+     *
+     * @generated from field: string late_ending_cause = 13;
+     */
+    lateEndingCause: string;
 };
 /**
  * Describes the message hedgerow.v1.ActivityCounts.

@@ -147,6 +147,8 @@ export const SCOPED_METHODS: {
   detach: { attachment: attaches },
   // The handler selects the scope's keys, before it applies the limit.
   listRunningSteps: {},
+  // The handler selects the scope's prefixes.
+  countActivities: {},
   // `visibleResponse` reduces these.
   status: {},
   schedules: {},

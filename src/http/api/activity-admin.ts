@@ -1,4 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { lateCausesOf } from "../../actors/activities/admin/late-causes.ts";
 import { ActivityAction, ActorService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
 import type { ClientParts } from "../../node/client-parts.ts";
@@ -8,11 +10,14 @@ import type { RevocableCalls } from "../access/revocable-calls.ts";
 import { viewerOfScope } from "./actors.ts";
 import { checkChangedPrefix } from "./check-changed-prefix.ts";
 
-const { changeActivity, listActivities, retryActivities } = ActorService.method;
+const { changeActivity, countActivities, listActivities, retryActivities } = ActorService.method;
 
 /** Handlers that count, list and change activities. `callerOf` gives a client's address and scope, for the log. */
 export function activityAdminRoutes(
-  parts: Pick<ClientParts, "activityAdmin" | "logger" | "statePrefixes">,
+  parts: Pick<
+    ClientParts,
+    "activities" | "activityAdmin" | "logger" | "restoreHold" | "statePrefixes"
+  >,
   callerOf: (call: ServedCall) => LogFields,
   revocable: RevocableCalls | null = null,
 ): PeerRoute[] {
@@ -20,6 +25,34 @@ export function activityAdminRoutes(
     revocable?.checkAccess({ method, request, headers }) ?? null;
   const logged = (text: string) => text.slice(0, MAX_NAME_BYTES);
   return [
+    serve(countActivities, async (request, call) => {
+      const scope = scopeOf(countActivities, request, call);
+      const { names = [], partial = false } = (await parts.activities?.count(call)) ?? {};
+      const visible = names.filter(({ prefix }) => scope?.coversPrefix("read", prefix) ?? true);
+      return {
+        names: visible.map((counts) => {
+          const { prefix, name, waiting, running, retrying, ending, failed } = counts;
+          const { late, lateEnding, workers, oldestDueMs } = counts;
+          return {
+            ...{
+              prefix,
+              name,
+              waiting,
+              running,
+              retrying,
+              ending,
+              failed,
+              late,
+              lateEnding,
+              workers,
+            },
+            longestWait: oldestDueMs > 0 ? durationFromMs(Math.round(oldestDueMs)) : undefined,
+            ...lateCausesOf(counts, parts.restoreHold.isHeld),
+          };
+        }),
+        partial,
+      };
+    }),
     serve(listActivities, async (request, call) => {
       if (parts.statePrefixes === null) return {};
       const viewer = viewerOfScope(scopeOf(listActivities, request, call));

@@ -447,6 +447,46 @@ tests:
         eval_time: 30m
         exp_samples: []
 
+  - name: failed activities alert through a change of the leader until their retry, and late ones only if they stay late
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="b"}', values: "1x30" }
+      - {
+          series: 'hedgerow_activities{job="h", instance="a", prefix="orders/", name="charge", phase="failed"}',
+          values: "0x4 2x4 stale",
+        }
+      - {
+          series: 'hedgerow_activities{job="h", instance="b", prefix="orders/", name="charge", phase="failed"}',
+          values: "_x11 2x8 0x10",
+        }
+      - {
+          series: 'hedgerow_activities{job="h", instance="a", prefix="orders/", name="mail", phase="late"}',
+          values: "7x9 stale",
+        }
+      - {
+          series: 'hedgerow_activities{job="h", instance="b", prefix="orders/", name="mail", phase="late"}',
+          values: "_x11 7x8 0x10",
+        }
+      - {
+          series: 'hedgerow_activities{job="h", instance="a", prefix="orders/", name="burst", phase="late"}',
+          values: "0x8 900 stale",
+        }
+      - {
+          series: 'hedgerow_activities{job="h", instance="b", prefix="orders/", name="burst", phase="retrying"}',
+          values: "_x11 5000x19",
+        }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: [] }
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="HedgerowActivitiesFailed", name="charge"}', value: 1 }
+          - { labels: '{alertname="HedgerowActivitiesLate", name="mail"}', value: 1 }
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 24m, exp_samples: [] }
+      - expr: count_over_time(ALERTS{alertstate="firing", name="burst"}[30m])
+        eval_time: 30m
+        exp_samples: []
+
   - name: an inbox that the nodes cannot read alerts, although it has no gauges
     interval: 1m
     input_series:

@@ -49,6 +49,7 @@ test.each([
   "hedgerow_grants_expired_total",
   "hedgerow_schedule_paused",
   "hedgerow_alarms",
+  "hedgerow_activities",
   "hedgerow_prefix_workers",
   "hedgerow_steps_total",
   "hedgerow_step_duration_seconds_bucket",

@@ -30,6 +30,8 @@ const READING: ReadonlySet<Method> = new Set([
   "countQueuedCalls",
   "listQueuedCalls",
   "listRunningSteps",
+  "countActivities",
+  "listActivities",
   "watchLog",
   "watchPrefix",
   "watchFeed",

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Hedgerow } from "../../../src/hedgerow.ts";
-import { attach, keyState } from "../../../src/client/node.ts";
+import { actor, method, attach, keyState } from "../../../src/client/node.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
 import { InboxMetrics } from "../../../src/actors/inbox/admin/inbox-metrics.ts";
@@ -91,7 +91,9 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
     return released.promise;
   };
   const keyStates = { "games/": keyState({ initial: {}, onMessage }) };
-  await using worker = await attach(url, { token, keyStates });
+  const activities = { charge: { run: () => null } };
+  const actors = [actor({ prefix: "orders/", initial: {}, methods: { get: method(() => null) }, activities })];
+  await using worker = await attach(url, { token, keyStates, actors });
   await until("the worker is counted", async () => (await servedPage()).includes('version="1"'));
   // A metric without samples shows no labels.
   const sent = worker.sendToOwner("games/7", "", { signal: sender.signal, timeoutMs: 60_000 });
@@ -106,6 +108,7 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   const families = [
     ...parseExposition(whileHung),
     ...parseExposition(await pageWith("hedgerow_step_duration_seconds_count{")),
+    ...parseExposition(await pageWith("hedgerow_activity_workers{")),
     ...parseExposition(await inboxPage()),
     ...exposed,
   ];

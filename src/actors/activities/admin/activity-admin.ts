@@ -8,7 +8,6 @@ import {
   type ListActivitiesRequest,
   type RetryActivitiesRequest,
 } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Log } from "../../../keys/log.ts";
 import { PageTime } from "../../../keys/read/page-time.ts";
 import { checkText, MAX_KEY_BYTES } from "../../../limits.ts";
 import { Operation } from "../../../runtime/operation.ts";
@@ -17,12 +16,11 @@ import { truncate } from "../../../runtime/truncate.ts";
 import { findStatePrefix, noActorError } from "../../admin/actor-key.ts";
 import { wallMsOf } from "../../admin/alarm-edits.ts";
 import { maybeChangedActivityError, mayHaveWritten } from "../../admin/unknown-outcomes.ts";
+import { ActivityRows, type ChangedActivity } from "../activity-rows.ts";
 import {
   type ActivityName,
-  activityRowOf,
   canceledActivity,
   endedActivity,
-  formatActivity,
   retriedActivity,
   type StoredActivity,
 } from "../stored-activity.ts";
@@ -30,6 +28,7 @@ import {
   ActivityReader,
   type ActivityReaderOptions,
   cursorOf,
+  isDiscarded,
   type ListedActivity,
 } from "./activity-reader.ts";
 import { activityStatusOf, type ActivityViewer } from "./activity-status.ts";
@@ -40,8 +39,6 @@ const PAGE_LIMIT = { default: 100, max: 1_000 } as const;
 const MAX_READ_PAGES = 10;
 /** Maximum activities of one page of `retry`. Their writes share commits, and a larger one would delay other writes. */
 const RETRIES_PER_PAGE = 200;
-/** Maximum tries of a change whose row an attempt rewrites meanwhile. */
-const MAX_TRIES = 10;
 /** Maximum characters of a caller's text in an error. */
 const MAX_SHOWN_CHARACTERS = 100;
 const SELECTORS = ["waiting", "running", "retrying", "ending", "failed", "late"];
@@ -59,7 +56,6 @@ type ActivityRange = Pick<ListActivitiesRequest, "prefix" | "name" | "after">;
 interface ActivityAdminOptions extends ActivityReaderOptions {
   readonly runtime: Runtime;
   readonly shutdown: AbortSignal;
-  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
 }
 
 /**
@@ -67,7 +63,11 @@ interface ActivityAdminOptions extends ActivityReaderOptions {
  * waits for no handler. The dispatcher follows the rows, and does the rest.
  */
 export class ActivityAdmin {
-  constructor(private readonly options: ActivityAdminOptions) {}
+  readonly #rows: ActivityRows;
+
+  constructor(private readonly options: ActivityAdminOptions) {
+    this.#rows = new ActivityRows(options.log);
+  }
 
   /** The unfinished activities of one actor, oldest first. Holds one page of their results at a time. */
   async ofActor(key: string, viewer: ActivityViewer, call: CallOptions): Promise<ActivityStatus[]> {
@@ -98,12 +98,13 @@ export class ActivityAdmin {
       throw usageError("changeActivity: the action is missing: give retry, cancel or discard");
     using operation = this.#operation("changeActivity", call);
     await this.#checkActor(key, operation);
-    const row = await new ActivityReader(this.options, operation).readOne({ key, id });
-    const result = await this.#write(row, change, operation).catch((error: unknown) => {
+    if (!(await new ActivityReader(this.options, operation).has({ key, id }))) throw noActivityError({ key, id });
+    const result = await this.#write({ key, id }, change, operation).catch((error: unknown) => {
       throw mayHaveWritten(error) ? maybeChangedActivityError(key, error) : error;
     });
-    if (result === null) throw noActivityError({ key, id });
-    const { changed, activity } = result;
+    if (result === null || isDiscarded(result.before ?? result.activity)) throw noActivityError({ key, id });
+    const { activity } = result;
+    const changed = result.before !== null;
     if (action === ActivityAction.DISCARD) return { changed };
     return { changed, activity: activityStatusOf({ key, id }, activity, viewer, this.#now()) };
   }
@@ -141,29 +142,12 @@ export class ActivityAdmin {
     const results = await Promise.all(
       rows.map((row) => this.#write(row, retriedActivity, operation)),
     );
-    return { retried: results.filter((result) => result?.changed).length, next };
+    return { retried: results.filter((result) => result?.before).length, next };
   }
 
-  /** Stores the change, and reads the row again after a conflict. null: the activity has ended. */
-  async #write(
-    first: ListedActivity | null,
-    change: Change,
-    operation: Operation,
-  ): Promise<{ changed: boolean; activity: StoredActivity } | null> {
-    for (let row = first, tries = 1; row !== null; tries++) {
-      const activity = change(row.activity, this.#now());
-      if (activity === row.activity) return { changed: false, activity };
-      try {
-        const options = { ifVersion: row.version, ...operation.limits() };
-        await this.options.log.writer.put(activityRowOf(row), formatActivity(activity), options);
-        return { changed: true, activity };
-      } catch (error) {
-        if (!HedgerowError.is(error, "conflict")) throw error;
-        if (tries === MAX_TRIES) throw keepsChangingError(row);
-      }
-      row = await new ActivityReader(this.options, operation).readOne(row);
-    }
-    return null;
+  /** null: the activity has ended since it was read. */
+  async #write(name: ActivityName, change: Change, operation: Operation): Promise<ChangedActivity | null> {
+    return await this.#rows.change(name, (activity) => isDiscarded(activity) ? activity : change(activity, this.#now()), operation.limits());
   }
 
   /** Reads pages of the store until one has a match, or the limit of pages or of time is reached. */
@@ -234,11 +218,6 @@ function noActivityError({ key, id }: ActivityName): HedgerowError {
   const problem = `${JSON.stringify(key)} has no unfinished activity ${shown(id)}`;
   const message = `${problem}: it may have ended, so list the actor's activities again`;
   return new HedgerowError("not_found", message, { reason: "no_activity" });
-}
-
-function keepsChangingError({ key, id }: ActivityName): HedgerowError {
-  const problem = `the activity ${id} of ${JSON.stringify(key)} keeps being written, and is unchanged`;
-  return new HedgerowError("conflict", `${problem}: try again`);
 }
 
 function shown(text: string): string {

@@ -2,12 +2,11 @@ import type { LogEntry } from "../../../api/keys.ts";
 import { entryOf } from "../../../keys/entry.ts";
 import type { Log } from "../../../keys/log.ts";
 import { PAGE_SIZE } from "../../../keys/read/page.ts";
-import { ACTIVITY_ROWS, NAMED_ALARM_ROWS } from "../../../keys/read/prefix-rules.ts";
+import { ACTIVITY_ROWS } from "../../../keys/read/prefix-rules.ts";
 import { exceeds, MAX_KEY_BYTES } from "../../../limits.ts";
 import type { Operation } from "../../../runtime/operation.ts";
 import type { LogStore } from "../../../store/ports.ts";
-import { parseNamedAlarms } from "../../alarms/stored-alarm.ts";
-import { markerOf } from "../activity-marker.ts";
+import { ActivityRows } from "../activity-rows.ts";
 import {
   type ActivityName,
   activityNameOf,
@@ -21,15 +20,18 @@ import {
 /** Maximum markers that are read at once. */
 const READS_AT_ONCE = 50;
 
-/** The newest version of an unfinished activity. */
 export interface ListedActivity extends ActivityName {
-  readonly version: string;
   readonly activity: StoredActivity;
 }
 
 export interface ActivityReaderOptions {
   readonly store: Pick<LogStore, "newest">;
-  readonly log: Pick<Log, "reader" | "statePrefixes">;
+  readonly log: Pick<Log, "reader" | "writer" | "statePrefixes">;
+}
+
+/** The row of a discarded activity stays until its actor's owner has deleted it. */
+export function isDiscarded({ outcome }: StoredActivity): boolean {
+  return outcome?.kind === "discarded";
 }
 
 /** The `after` of the page that follows this activity. */
@@ -39,20 +41,21 @@ export function cursorOf(name: ActivityName): string {
 
 /** Reads activities for one call of an operator. Skips the discarded ones, and those under no state prefix. */
 export class ActivityReader {
+  readonly #rows: ActivityRows;
   readonly #lives = new Map<string, Promise<string | null>>();
 
   constructor(
     private readonly options: ActivityReaderOptions,
     private readonly operation: Operation,
-  ) {}
+  ) {
+    this.#rows = new ActivityRows(options.log);
+  }
 
-  /** null: the actor has no such activity. */
-  async readOne({ key, id }: ActivityName): Promise<ListedActivity | null> {
-    const row = activityRowOf({ key, id });
-    if (!isActivityId(id) || exceeds(row, MAX_KEY_BYTES)) return null;
-    const [entry] = await this.options.log.reader.get(row, this.operation.limits());
-    const [listed = null] = await this.withActors(entry ? this.#parse(entry) : []);
-    return listed;
+  /** Whether the actor has this activity. */
+  async has(name: ActivityName): Promise<boolean> {
+    if (!isActivityId(name.id) || exceeds(activityRowOf(name), MAX_KEY_BYTES)) return false;
+    const row = await this.#rows.read(name, this.operation.limits());
+    return row !== null && (await this.withActors([{ ...name, ...row }])).length > 0;
   }
 
   /** Reads at most 1 MiB of the rows whose cursors begin with `prefix`. Some of them may have lost their actors. */
@@ -84,17 +87,14 @@ export class ActivityReader {
 
   /** null: the actor has no activities. */
   lifeOf(key: string): Promise<string | null> {
-    return this.#lives.getOrInsertComputed(key, async () => {
-      const { reader } = this.options.log;
-      const [entry] = await reader.get(NAMED_ALARM_ROWS + key, this.operation.limits());
-      return markerOf(entry && parseNamedAlarms(entry.value))?.life ?? null;
-    });
+    const read = async () => (await this.#rows.readLife(key, this.operation.limits())) ?? null;
+    return this.#lives.getOrInsertComputed(key, read);
   }
 
-  #parse({ key: row, value, version, deleted }: LogEntry): ListedActivity[] {
+  #parse({ key: row, value, deleted }: LogEntry): ListedActivity[] {
     const name = deleted ? null : activityNameOf(row);
     if (name === null || this.options.log.statePrefixes.prefixOf(name.key) === null) return [];
     const activity = parseActivity(value);
-    return activity.outcome?.kind === "discarded" ? [] : [{ ...name, version, activity }];
+    return isDiscarded(activity) ? [] : [{ ...name, activity }];
   }
 }

@@ -10,6 +10,7 @@ import { isOverdue } from "../../alarms/listed-alarm.ts";
 import {
   type ActivityName,
   INVALID_ACTIVITY,
+  isHeld,
   phaseOf,
   type StoredActivity,
 } from "../stored-activity.ts";
@@ -42,7 +43,7 @@ export function activityStatusOf(
     error: truncate(next.error ?? attemptError ?? "", MAX_ERROR_CHARACTERS),
     isCanceled: activity.canceled === true,
     worker: running && viewer.seesWorkerOf(key) ? truncate(running.process, MAX_NAME_BYTES) : "",
-    isLate: running === undefined && isOverdue(next, now),
+    isLate: running === undefined && !isHeld(activity, now) && isOverdue(next, now),
     outcome: outcome?.kind ?? "",
     cause: phase === "failed" ? failureCauseOf(activity) : "",
   });

@@ -231,6 +231,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
   status: withoutNames("askMembers askLogTime askReadiness askProcesses askInbox"),
   schedules: withoutNames(""),
   listRunningSteps: withoutNames("prefix limit"),
+  countActivities: withoutNames(""),
   batchReads: BATCH,
   batchWrites: BATCH,
   batchClaims: BATCH,

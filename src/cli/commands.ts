@@ -1,5 +1,6 @@
 import type { AnyCommandSpec } from "./command.ts";
 import {
+  ACTIVITY_TERMS,
   ACTOR_TERMS,
   HOLDER_EXIT_CODES,
   NODE_TERMS,
@@ -282,7 +283,7 @@ export const COMMANDS: Commands = {
         remove: {
           summary: "make the actors under a prefix ordinary keys again",
           details:
-            "Makes the actors under a prefix ordinary keys again. Their alarms, which are their timers, will not fire.",
+            "Makes the actors under a prefix ordinary keys again. Their alarms, which are their timers, will not fire, and their unfinished activities will not run.",
           load: () => import("./states/remove.ts"),
         },
       },
@@ -292,7 +293,7 @@ export const COMMANDS: Commands = {
       details: `Shows, repairs or erases one actor. ${ACTOR_TERMS}`,
       commands: {
         show: {
-          summary: "print an actor's state, its alarms and the node that runs it",
+          summary: "print an actor's state, alarms and activities, and the node that runs it",
           load: () => import("./actor/show.ts"),
         },
         "retry-alarm": {
@@ -309,6 +310,21 @@ export const COMMANDS: Commands = {
         "cancel-alarm": {
           summary: "remove one alarm of an actor, and keep its state",
           load: () => import("./actor/cancel-alarm.ts"),
+        },
+        "retry-activity": {
+          summary: "run one failed or retrying activity of an actor now",
+          details: `Runs one failed or retrying activity now. If its result is stored, only its step "done" runs again. ${ACTIVITY_TERMS}`,
+          load: () => import("./actor/retry-activity.ts"),
+        },
+        "cancel-activity": {
+          summary: "cancel one activity, and let its actor learn how it ended",
+          details: `Cancels one activity, as its actor would. No further attempt begins, a running one is signaled, and the actor's step "done" or "failed" follows. ${ACTIVITY_TERMS}`,
+          load: () => import("./actor/cancel-activity.ts"),
+        },
+        "discard-activity": {
+          summary: "remove one activity, without a step of its actor",
+          details: `Removes one activity with any stored result, and signals a running attempt. The actor does not learn of it, and its state may still wait for the activity, so prefer "hedgerow actor cancel-activity". ${ACTIVITY_TERMS}`,
+          load: () => import("./actor/discard-activity.ts"),
         },
         erase: {
           summary: "erase an actor for good",
@@ -331,6 +347,24 @@ export const COMMANDS: Commands = {
             'Runs the failed and retrying alarms of all actors whose keys begin with PREFIX now. For a single actor, use "hedgerow actor retry-alarm".',
           examples: ["alarms retry orders/"],
           load: () => import("./alarms/retry.ts"),
+        },
+      },
+    },
+    activities: {
+      summary: "list the activities that are late or fail, or retry them",
+      details: `Counts the unfinished activities by prefix and name, and lists the retrying, late and failed ones with their errors. ${ACTIVITY_TERMS}`,
+      load: () => import("./activities/list.ts"),
+      commands: {
+        list: {
+          summary: 'the same as "hedgerow activities"',
+          load: () => import("./activities/list.ts"),
+        },
+        retry: {
+          summary: "run the failed and retrying activities under a prefix now",
+          details:
+            'Runs the failed and retrying activities of all actors whose keys begin with PREFIX now. For a single one, use "hedgerow actor retry-activity".',
+          examples: ["activities retry orders/ --name charge"],
+          load: () => import("./activities/retry.ts"),
         },
       },
     },

@@ -21,6 +21,9 @@ export const HOLDER_EXIT_CODES = `Exits with the command's own code, or with:
 export const ACTOR_TERMS =
   "An actor is a key with a stored state, and with timers called alarms. Each key that begins with a state prefix, such as subs/, is an actor.";
 
+export const ACTIVITY_TERMS =
+  "An activity is slow work, such as a call to another system, that an actor has started and that runs beside it.";
+
 export const SPILL_TERMS =
   'A spill store is a temporary list of records that may be larger than one machine\'s memory: it spills to disk and to other nodes. Its name is valid at the node that created it, and its handle, which "hedgerow spill stats" prints, at any node.';
 

@@ -21,6 +21,7 @@ const PRINTING = [
   "broadcast hello",
   "actor show key",
   "actor retry-alarm key name",
+  "actor cancel-activity key id",
   "actor erase key",
   "members",
   "leader",

@@ -1,7 +1,14 @@
+import {
+  ACTIVITY_COLUMNS,
+  activityCells,
+  activityJson,
+  failureAdviceText,
+} from "../activities/activity-output.ts";
 import { ALARM_COLUMNS, alarmCells, alarmJson } from "../alarms/alarm-output.ts";
 import type { HedgerowClient } from "../../client/api.ts";
 import { HedgerowError } from "../../errors.ts";
 import type {
+  ActivityStatus,
   AlarmStatus,
   ListQueuedCallsResponse,
   QueuedCallStatus,
@@ -46,7 +53,7 @@ export default command({
       ]).catch(server.rethrow);
       return [seen, await readFirstCalls(hints, key)] as const;
     });
-    const { state, alarms, owner, declared, running } = actor;
+    const { state, alarms, owner, declared, running, activities } = actor;
     const named = new Set(silentNodesOf(actor));
     const problems = [
       ...cluster.problems.filter(({ node }) => node !== "" && !named.has(node)),
@@ -65,6 +72,7 @@ export default command({
         alarms: alarms.map(alarmJson),
         owner: owner || null,
         declaredAlarms: declared?.names ?? null,
+        ...(activities.length > 0 && { activities: activities.map(activityJson) }),
         ...(running.length > 0 && { running: running.map(stepJson) }),
         ...(problems.length > 0 && { problems: problems.map(problemJson) }),
         ...(queued.calls.length > 0 && { firstQueuedCalls: queued.calls.map(callJson) }),
@@ -91,6 +99,7 @@ export default command({
         const names = oneLine(unset.map(nameCell).join(", "));
         context.stdout.write(`\ndeclared, but not set: ${names}\n`);
       }
+      if (activities.length > 0) context.stdout.write(`\n${activitiesTable(activities)}`);
       if (queued.calls.length > 0) context.stdout.write(`\n${callsTable(queued.calls, running)}`);
       if (queued.next !== "")
         context.stdout.write('"hedgerow inbox calls" lists the later calls\n');
@@ -126,6 +135,12 @@ function callsTable(calls: readonly QueuedCallStatus[], running: readonly Runnin
 function alarmsTable(alarms: readonly AlarmStatus[]): string {
   const rows = alarms.map((alarm) => ({ ...alarmCells(alarm), key: nameCell(alarm.name) }));
   return table([{ ...ALARM_COLUMNS, key: "ALARM" }, ...rows].map((row) => Object.values(row)));
+}
+
+function activitiesTable(activities: readonly ActivityStatus[]): string {
+  const rows = [ACTIVITY_COLUMNS, ...activities.map(activityCells)];
+  const advice = failureAdviceText(activities.map(({ cause }) => cause));
+  return table(rows.map(({ key, ...cells }) => Object.values(cells))) + advice;
 }
 
 function nameCell(name: string | undefined): string {

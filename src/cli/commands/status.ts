@@ -1,5 +1,14 @@
+import type { ActivityCounts } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { GO_LEADER_FIX, goLeaderProblem } from "../../leader/go-leader.ts";
 import { HOLD_FIX, HOLD_PROBLEM } from "../../store/restore-hold.ts";
+import {
+  activityCountsJson,
+  activityCountsTable,
+  countText,
+  lateLines,
+  unfinishedOf,
+} from "../activities/activity-output.ts";
+import { tryCountActivities } from "../activities/read-activities.ts";
 import {
   isNotable,
   missingStepsNote,
@@ -29,16 +38,23 @@ import {
   workerReportRows,
 } from "./worker-report.ts";
 
+/** Short, since the other lines already explain why a leader does not respond. */
+const COUNT_TIMEOUT_MS = 1_000;
+
 export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
     const server = new SilentServer(context.stderr, config.server);
-    const [status, view] = await withClient(context, config, (client) =>
-      Promise.all([
-        client.status({ askReadiness: true, askProcesses: true }),
+    const [status, view, counts] = await withClient(context, config, (client) => {
+      const asked = client.status({ askReadiness: true, askProcesses: true });
+      const call = { timeoutMs: Math.min(COUNT_TIMEOUT_MS, config.timeout) };
+      return Promise.all([
+        asked,
         readRunningSteps(client, {}, { maxMs: config.timeout, onSilent: server.warn }),
-      ]).catch(server.rethrow),
-    );
+        asked.then(({ leader }) => (leader === "" ? null : tryCountActivities(client, call))),
+      ]).catch(server.rethrow);
+    });
+    const activities = counts?.names.filter((each) => unfinishedOf(each) > 0) ?? [];
     const {
       node,
       leader,
@@ -70,6 +86,7 @@ export default command({
         members: membersJson(status),
         ...(attach && { attach: attachReportJson(attach) }),
         ...(workers && { workers: workerReportJson(workers) }),
+        ...(activities.length > 0 && { activities: activities.map(activityCountsJson) }),
         ...(gaps.length > 0 && { handlerGaps: gaps }),
         ...(view.count > 0 && { steps: { count: view.count, oldest: view.steps.map(stepJson) } }),
         ...(view.problems.length > 0 && { problems: view.problems.map(problemJson) }),
@@ -98,6 +115,7 @@ export default command({
         ...(problem === "" ? [] : [["not ready", readinessText(problem, silent)]]),
         ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
         ...warnings.map((warning) => ["warning", warning.join(": ")]),
+        ...activities.flatMap(activityWarnings).map((warning) => ["warning", warning]),
         ...gaps.map((gap) => [
           gap.cause === "rollout" ? "note" : "warning",
           `${gap.problem}: ${gap.fix}`,
@@ -112,10 +130,16 @@ export default command({
     if (sidecars !== undefined)
       context.stdout.write(`\n${table(attachReportRows(withOneLeader(sidecars, leader)))}`);
     if (workers?.prefixes.length) context.stdout.write(`\n${table(workerReportRows(workers))}`);
+    if (activities.length > 0) context.stdout.write(`\n${activityCountsTable(activities)}`);
     const steps = view.steps.filter(isNotable);
     if (steps.length > 0) context.stdout.write(`\n${stepsTable(steps)}`);
   },
 });
+
+function activityWarnings(counts: ActivityCounts): string[] {
+  const failures = `${countText(counts.failed, counts, "failed")}: see "hedgerow activities --failed"`;
+  return [...lateLines(counts), ...(counts.failed > 0 ? [failures] : [])];
+}
 
 /** A node that has joined long ago also says "not joined yet" while its leader is silent. */
 function readinessText(problem: string, silentNodes: readonly string[]): string {

@@ -14,6 +14,7 @@ import { readRunningSteps, silentNodesOf } from "../actor/running-steps.ts";
 import { OpenServers, type ServerChoice } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
+import { checkActivities } from "./activities.ts";
 import { checkAlarms } from "./alarms.ts";
 import { AskedNode } from "./asked-node.ts";
 import { checkClocks } from "./clock.ts";
@@ -124,7 +125,7 @@ export default command({
       ...checkProcesses(answered),
       ...checkWorkers(answered, steps === null ? [] : silentNodesOf(steps)),
       ...checkSteps(steps),
-      ...(running === null ? [] : await asking.race(checkNodeAlarms(context, node.choice))),
+      ...(running === null ? [] : await asking.race(checkNodeActors(context, node.choice))),
       ...(canReadStore ? await asking.race(checkInbox(context, node.choice, isHeld)) : []),
       ...(canReadStore ? await asking.race(checkSharedSchedules(context, node.choice)) : []),
     ];
@@ -174,9 +175,10 @@ function storeOf(
   return { ...running, spec: findAdapter(reported)?.fromReport?.(reported) ?? reported };
 }
 
-async function checkNodeAlarms(context: CliContext, choice: ServerChoice): Promise<Finding[]> {
+async function checkNodeActors(context: CliContext, choice: ServerChoice): Promise<Finding[]> {
   await using node = await OpenServers.open(context, choice);
-  return await checkAlarms(node.client({ retries: 0 }));
+  const client = node.client({ retries: 0 });
+  return (await Promise.all([checkAlarms(client), checkActivities(client)])).flat();
 }
 
 async function readNodeSteps(

@@ -78,7 +78,7 @@ test("at a terminal, keys lists the rows of alarms and ids only on request", asy
   expect(await list(true, "--internal")).toEqual(piped);
 });
 
-test("states remove refuses a declared prefix, and counts the alarms that will not fire", async () => {
+test("states remove refuses a declared prefix, and counts the alarms and activities that will not run", async () => {
   const { node, run } = await startStateNode(["games/"]);
   expect(await run(["states", "remove", "games/"])).toMatchObject({
     code: 1,
@@ -91,8 +91,19 @@ test("states remove refuses a declared prefix, and counts the alarms that will n
     const { prefixes, partial } = JSON.parse((await run(["alarms", "--json"])).stdout);
     return !partial && prefixes[1]?.pending === 1;
   });
+  const activity = { name: "charge", life: "a", startedAt: 1, input: "1", error: "declined" };
+  await node.transaction({
+    put: [
+      { key: "__timers/orders/1", value: JSON.stringify({ "activities:a:1": { at: Date.UTC(9999, 0) } }) },
+      { key: `__activities/orders/1#${crypto.randomUUID()}`, value: JSON.stringify(activity) },
+    ],
+  });
+  await until("the leader counts the activity", async () => {
+    const { names, partial } = JSON.parse((await run(["activities", "--json"])).stdout);
+    return !partial && names[0]?.failed === 1;
+  });
   const { stdout } = await run(["states", "remove", "orders/"]);
-  expect(stdout).toContain("1 pending alarm will not fire");
+  expect(stdout).toContain("1 pending alarm will not fire; 1 activity will stay stored, and not run");
   expect((await run(["states", "list"])).stdout).toBe("games/\n");
 });
 

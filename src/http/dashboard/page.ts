@@ -108,6 +108,7 @@ const ACTORS = `
     <div class="title"><h2>Running steps</h2><small id="running-note"></small></div>
     ${table("running-steps", "Table of running steps", "Key", "Step", "Stage", "Age", "Process", "Waiting calls")}
   </section>
+  <section id="activities" class="wide" aria-label="Activities" hidden></section>
   <section id="inbox" class="wide" aria-label="Queued calls" hidden></section>
   <div id="alarm-prefixes" class="view wide"></div>`;
 
@@ -144,6 +145,7 @@ const KEYS = `
     <div id="actor-steps"></div>
     <div id="actor-calls"></div>
     <div id="actor-alarms"></div>
+    <div id="actor-activities"></div>
     <div id="history">
       <h3>Versions</h3>
       <p id="history-note" class="note"></p>

@@ -4,7 +4,10 @@ import * as diffYield from "diff/lib/util/yield.js" with { type: "text" };
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import type { ClientTokens } from "../access/access.ts";
 import * as actions from "./browser/actions.ts" with { type: "text" };
+import * as activities from "./browser/activities.ts" with { type: "text" };
+import * as activityItems from "./browser/activity-items.ts" with { type: "text" };
 import * as actorActions from "./browser/actor-actions.ts" with { type: "text" };
+import * as actorActivities from "./browser/actor-activities.ts" with { type: "text" };
 import * as actor from "./browser/actor.ts" with { type: "text" };
 import * as alarmActions from "./browser/alarm-actions.ts" with { type: "text" };
 import * as alarmCounts from "./browser/alarm-counts.ts" with { type: "text" };
@@ -60,8 +63,11 @@ const HEADERS = {
 const transpiler = new Bun.Transpiler({ loader: "ts", target: "browser" });
 const scripts = {
   actions,
+  activities,
+  "activity-items": activityItems,
   actor,
   "actor-actions": actorActions,
+  "actor-activities": actorActivities,
   "alarm-actions": alarmActions,
   "alarm-counts": alarmCounts,
   "alarm-form": alarmForm,

@@ -154,13 +154,14 @@ polyline { fill: none; stroke: var(--accent); stroke-width: 2; vector-effect: no
 .actors { display: flex; flex-wrap: wrap; gap: 4px 16px; overflow-wrap: anywhere; }
 .alarms li { padding: 8px 0; border-top: 1px solid var(--line); }
 .alarm-error { margin: 6px 0 2px; font: var(--mono); }
+#activities > div + div { margin-top: 20px; }
 .alarm-name { margin-right: 12px; }
 
 /* Actors */
 #actor-badge { margin-right: auto; }
-:is(#actor-alarms, #actor-calls) > .title { margin: 20px 0 6px; }
-:is(#actor-alarms, #actor-calls) h3 { margin: 0; }
-:is(#actor-alarms, #actor-calls) li > .title { flex-wrap: wrap; }
+:is(#actor-alarms, #actor-activities, #actor-calls) > .title { margin: 20px 0 6px; }
+:is(#actor-alarms, #actor-activities, #actor-calls) h3 { margin: 0; }
+:is(#actor-alarms, #actor-activities, #actor-calls) li > .title { flex-wrap: wrap; }
 #history-note:not(:empty) { margin-bottom: 8px; }
 #confirm-details fieldset { min-width: 0; margin: 0; padding: 0; border: 0; }
 #confirm-details fieldset > * + * { margin-top: 10px; }
@@ -191,7 +192,7 @@ ins { background: var(--good-tint); color: var(--good); }
 del { background: var(--bad-tint); color: var(--bad); }
 #versions li { padding: 8px 0 12px; border-top: 1px solid var(--line); }
 #versions .title { min-height: 32px; margin-bottom: 6px; }
-#versions button, :is(#actor-alarms, #actor-calls) button, .holder button { min-height: 30px; padding: 2px 10px; font-size: 13px; }
+#versions button, :is(#actor-alarms, #actor-activities, #actor-calls) button, .holder button { min-height: 30px; padding: 2px 10px; font-size: 13px; }
 
 /* Locks */
 #locks-view { align-items: start; }

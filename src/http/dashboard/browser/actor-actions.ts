@@ -1,4 +1,5 @@
 import type { PageAction } from "./actions.ts";
+import { activityCount } from "./activity-items.ts";
 import type { SeenActor } from "./actor.ts";
 import { setAlarm } from "./alarm-actions.ts";
 import { AlarmForm } from "./alarm-form.ts";
@@ -23,7 +24,15 @@ export function deleteActorAction(deletion: PageAction, actor: SeenActor): PageA
     alarms.length === 0
       ? [element("p", {}, "It has no alarm.")]
       : [element("p", { class: "reason warn" }, dropped), alarmList(alarms)];
-  return { ...deletion, details: [element("p", {}, effect), ...alarmDetails] };
+  return {
+    ...deletion,
+    details: [element("p", {}, effect), ...alarmDetails, lostActivitiesNote(actor)],
+  };
+}
+
+function lostActivitiesNote({ activities }: Pick<SeenActor, "activities">): Child {
+  const lost = `This cancels ${activityCount(activities.length, "unfinished")} for good, without “done” or “failed”.`;
+  return activities.length === 0 ? null : element("p", { class: "reason warn" }, lost);
 }
 
 /** Extends the revert of a key by the actor's present alarms, and an offer to set one. */
@@ -66,7 +75,7 @@ export function revertActorAction(revert: PageAction, { key, alarms }: SeenActor
   };
 }
 
-export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
+export function eraseActorAction({ key, alarms, activities }: SeenActor): PageAction {
   const name = keyText(key);
   const typed = element("input", {
     id: "erased-key",
@@ -80,6 +89,7 @@ export function eraseActorAction({ key, alarms }: SeenActor): PageAction {
   const details: Child[] = [
     element("p", {}, effect),
     alarms.length === 0 ? null : alarmList(alarms),
+    lostActivitiesNote({ activities }),
     element("p", { class: "reason warn" }, callers),
     element("label", { for: "erased-key" }, "To confirm, type the key"),
     typed,

@@ -3,6 +3,7 @@ import { hasStatePrefix } from "./alarm-counts.ts";
 import { cancelAlarmAction, retryAlarmAction, setAlarmAction } from "./alarm-actions.ts";
 import { alarmError, alarmLabel, alarmName, alarmTitle, LATE } from "./alarms.ts";
 import {
+  type ActivityJson,
   type AlarmJson,
   call,
   hasCode,
@@ -25,6 +26,7 @@ export interface SeenActor {
   readonly alarms: readonly AlarmJson[];
   /** The names of the alarms that the owner's service declares. Empty if the key has no owner that responds. */
   readonly declared: readonly string[];
+  readonly activities: readonly ActivityJson[];
   readonly running: readonly RunningStepJson[];
   readonly problems: readonly StepProblemJson[];
 }
@@ -50,12 +52,18 @@ export async function readActor(
 
 async function readAtOwner(
   key: string,
-): Promise<Pick<SeenActor, "declared" | "running" | "problems">> {
+): Promise<Pick<SeenActor, "declared" | "activities" | "running" | "problems">> {
   try {
-    const { declared, running = [], problems = [] } = await call("GetActor", { key });
-    return { declared: declared?.names ?? [], running, problems };
+    const {
+      declared,
+      activities = [],
+      running = [],
+      problems = [],
+    } = await call("GetActor", { key });
+    return { declared: declared?.names ?? [], activities, running, problems };
   } catch (error) {
-    if (hasCode(error, NOT_SUPPORTED)) return { declared: [], running: [], problems: [] };
+    if (hasCode(error, NOT_SUPPORTED))
+      return { declared: [], activities: [], running: [], problems: [] };
     throw error;
   }
 }

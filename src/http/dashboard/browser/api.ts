@@ -12,6 +12,7 @@ const CANCELED = 1;
 const UNKNOWN = 2;
 export const INVALID_ARGUMENT = 3;
 const TIMEOUT = 4;
+export const NOT_FOUND = 5;
 export const CONFLICT = 6;
 export const NOT_SUPPORTED = 12;
 const INTERNAL = 13;
@@ -59,6 +60,8 @@ export type ScheduleJson = Json<api.ScheduleStatus>;
 export type RunJson = Json<api.RunStatus>;
 export type ShardsJson = Json<api.ShardsResponse>;
 export type PrefixAlarmsJson = Json<api.PrefixAlarms>;
+export type ActivityJson = Json<api.ActivityStatus>;
+export type ActivityCountsJson = Json<api.ActivityCounts>;
 export type RunningStepJson = Json<api.RunningStep>;
 export type StepProblemJson = Json<api.StepProblem>;
 export type QueuedCountsJson = Json<api.QueuedCallCounts>;
@@ -91,12 +94,16 @@ interface Methods {
   AlarmCounts: Json<api.AlarmCountsResponse>;
   Alarms: { readonly alarms: readonly AlarmJson[]; readonly next: string };
   RetryAlarms: Json<api.RetryAlarmsResponse>;
-  GetActor: Pick<Json<api.GetActorResponse>, "declared" | "running" | "problems">;
+  GetActor: Pick<Json<api.GetActorResponse>, "declared" | "running" | "problems" | "activities">;
   ListRunningSteps: Json<api.ListRunningStepsResponse>;
   ChangeAlarm: Pick<api.ChangeAlarmResponse, "changed" | "fired"> & {
     readonly previous?: AlarmJson;
   };
   EraseActor: Json<api.EraseActorResponse>;
+  CountActivities: Json<api.CountActivitiesResponse>;
+  ListActivities: Json<api.ListActivitiesResponse>;
+  RetryActivities: Json<api.RetryActivitiesResponse>;
+  ChangeActivity: Json<api.ChangeActivityResponse>;
   CountQueuedCalls: Json<api.CountQueuedCallsResponse>;
   ListQueuedCalls: QueuedCallPage;
   RetryQueuedCalls: Json<api.RetryQueuedCallsResponse>;
@@ -109,6 +116,10 @@ const SERVICES: Partial<Record<keyof Methods, string>> = {
   ListRunningSteps: "ActorService",
   ChangeAlarm: "ActorService",
   EraseActor: "ActorService",
+  CountActivities: "ActorService",
+  ListActivities: "ActorService",
+  RetryActivities: "ActorService",
+  ChangeActivity: "ActorService",
   RepeatRun: "ScheduleService",
   CountQueuedCalls: "InboxService",
   ListQueuedCalls: "InboxService",

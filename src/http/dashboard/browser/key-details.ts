@@ -6,6 +6,7 @@ import {
   type PageAction,
 } from "./actions.ts";
 import { deleteActorAction, eraseActorAction, revertActorAction } from "./actor-actions.ts";
+import { activitySection } from "./actor-activities.ts";
 import { alarmSection, historyNote, readActor, type SeenActor } from "./actor.ts";
 import {
   CallError,
@@ -156,6 +157,7 @@ function draw(): void {
   show("actor-steps", ...(actor ? runningSection(actor.running, actor.problems) : []));
   show("actor-calls", ...(queued?.key === selected ? callSection(queued, reloading) : []));
   show("actor-alarms", ...(actor ? alarmSection(actor, Boolean(seen?.entry), reloading) : []));
+  show("actor-activities", ...activitySection(actor?.activities ?? [], reloading));
   show("history-note", ...(actor ? historyNote(actor) : []));
   const conflict = draft?.conflict ?? null;
   if (byId("conflict").firstChild !== conflict) byId("conflict").replaceChildren(conflict ?? "");

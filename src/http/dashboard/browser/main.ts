@@ -1,4 +1,5 @@
 import { showAccess } from "./actions.ts";
+import { activitiesPoller } from "./activities.ts";
 import { hasStatePrefix } from "./alarm-counts.ts";
 import { alarmCountsPoller, alarmListPoller, openActors } from "./alarms.ts";
 import {
@@ -36,7 +37,7 @@ const MIB = 1024 * 1024;
 const OPENERS: Readonly<Record<ViewName, readonly (() => void)[]>> = {
   cluster: [openKeyOwner],
   schedules: [openSchedules],
-  actors: [openActors, () => inboxPoller.refresh()],
+  actors: [openActors, () => inboxPoller.refresh(), () => activitiesPoller.refresh()],
   keys: [openKeyTree, openKey],
   locks: [openClaims],
 };
@@ -124,6 +125,7 @@ function tick(): void {
   alarmCountsPoller.tick();
   stepsPoller.tick();
   inboxPoller.tick(view === "cluster" || view === "actors");
+  activitiesPoller.tick(view === "cluster" || view === "actors");
   if (view === "actors") alarmListPoller.tick();
   if (view === "keys") keyPoller.tick();
 }

@@ -77,7 +77,7 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   real.node.schedule("report", "30 2 * * *", () => {});
   await until("the schedule has metrics", async () => (await page(real)).includes('"report"'));
   const exposed = [...parseExposition(await page(real))];
-  const flags = ["--workers", "--shards", "7", "--state-prefix", "games/", "--lease", "60s"];
+  const flags = ["--workers", "--shards", "7", "--state-prefix", "games/,orders/", "--lease", "60s"];
   const token = "0123456789abcdef";
   const tokens = { HEDGEROW_CLIENT_TOKENS: `rw ${token},scope shop ${token}0 rw:shop/*` };
   const { url } = await serve(await testFolder(), flags, undefined, tokens);

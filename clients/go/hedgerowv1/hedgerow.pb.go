@@ -9065,9 +9065,13 @@ type ActivityCounts struct {
 	// Number of processes that declare the name.
 	Workers uint32 `protobuf:"varint,10,opt,name=workers,proto3" json:"workers,omitempty"`
 	// The longest time for which an attempt has been due. Absent if none is due.
-	LongestWait   *durationpb.Duration `protobuf:"bytes,11,opt,name=longest_wait,json=longestWait,proto3" json:"longest_wait,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LongestWait *durationpb.Duration `protobuf:"bytes,11,opt,name=longest_wait,json=longestWait,proto3" json:"longest_wait,omitempty"`
+	// The cause of `late`, and its fix. Empty if that is 0.
+	LateCause string `protobuf:"bytes,12,opt,name=late_cause,json=lateCause,proto3" json:"late_cause,omitempty"`
+	// The same for `late_ending`.
+	LateEndingCause string `protobuf:"bytes,13,opt,name=late_ending_cause,json=lateEndingCause,proto3" json:"late_ending_cause,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ActivityCounts) Reset() {
@@ -9175,6 +9179,20 @@ func (x *ActivityCounts) GetLongestWait() *durationpb.Duration {
 		return x.LongestWait
 	}
 	return nil
+}
+
+func (x *ActivityCounts) GetLateCause() string {
+	if x != nil {
+		return x.LateCause
+	}
+	return ""
+}
+
+func (x *ActivityCounts) GetLateEndingCause() string {
+	if x != nil {
+		return x.LateEndingCause
+	}
+	return ""
 }
 
 type ListActivitiesRequest struct {
@@ -19352,7 +19370,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x16CountActivitiesRequest\"f\n" +
 	"\x17CountActivitiesResponse\x121\n" +
 	"\x05names\x18\x01 \x03(\v2\x1b.hedgerow.v1.ActivityCountsR\x05names\x12\x18\n" +
-	"\apartial\x18\x02 \x01(\bR\apartial\"\xc9\x02\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"\x94\x03\n" +
 	"\x0eActivityCounts\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -19366,7 +19384,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"lateEnding\x12\x18\n" +
 	"\aworkers\x18\n" +
 	" \x01(\rR\aworkers\x12<\n" +
-	"\flongest_wait\x18\v \x01(\v2\x19.google.protobuf.DurationR\vlongestWait\"\x87\x01\n" +
+	"\flongest_wait\x18\v \x01(\v2\x19.google.protobuf.DurationR\vlongestWait\x12\x1d\n" +
+	"\n" +
+	"late_cause\x18\f \x01(\tR\tlateCause\x12*\n" +
+	"\x11late_ending_cause\x18\r \x01(\tR\x0flateEndingCause\"\x87\x01\n" +
 	"\x15ListActivitiesRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +

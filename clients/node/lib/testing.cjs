@@ -3121,7 +3121,11 @@ class MemoryKey {
     const activity = runsActivities ? this.activities.firstDue() : undefined;
     if (activity !== undefined && activity.at <= (alarm?.at ?? endMs)) {
       this.options.clock.reach(activity.at);
-      return { ...activity, kind: "activity", run: () => this.attemptActivity(activity.id).then(throwFailure) };
+      return {
+        ...activity,
+        kind: "activity",
+        run: () => this.attemptActivity(activity.id).then(throwFailure)
+      };
     }
     if (alarm === undefined)
       return;

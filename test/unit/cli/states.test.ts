@@ -94,7 +94,10 @@ test("states remove refuses a declared prefix, and counts the alarms and activit
   const activity = { name: "charge", life: "a", startedAt: 1, input: "1", error: "declined" };
   await node.transaction({
     put: [
-      { key: "__timers/orders/1", value: JSON.stringify({ "activities:a:1": { at: Date.UTC(9999, 0) } }) },
+      {
+        key: "__timers/orders/1",
+        value: JSON.stringify({ "activities:a:1": { at: Date.UTC(9999, 0) } }),
+      },
       { key: `__activities/orders/1#${crypto.randomUUID()}`, value: JSON.stringify(activity) },
     ],
   });
@@ -103,7 +106,9 @@ test("states remove refuses a declared prefix, and counts the alarms and activit
     return !partial && names[0]?.failed === 1;
   });
   const { stdout } = await run(["states", "remove", "orders/"]);
-  expect(stdout).toContain("1 pending alarm will not fire; 1 activity will stay stored, and not run");
+  expect(stdout).toContain(
+    "1 pending alarm will not fire; 1 activity will stay stored, and not run",
+  );
   expect((await run(["states", "list"])).stdout).toBe("games/\n");
 });
 

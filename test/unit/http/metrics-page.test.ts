@@ -77,7 +77,15 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   real.node.schedule("report", "30 2 * * *", () => {});
   await until("the schedule has metrics", async () => (await page(real)).includes('"report"'));
   const exposed = [...parseExposition(await page(real))];
-  const flags = ["--workers", "--shards", "7", "--state-prefix", "games/,orders/", "--lease", "60s"];
+  const flags = [
+    "--workers",
+    "--shards",
+    "7",
+    "--state-prefix",
+    "games/,orders/",
+    "--lease",
+    "60s",
+  ];
   const token = "0123456789abcdef";
   const tokens = { HEDGEROW_CLIENT_TOKENS: `rw ${token},scope shop ${token}0 rw:shop/*` };
   const { url } = await serve(await testFolder(), flags, undefined, tokens);
@@ -92,7 +100,9 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
   };
   const keyStates = { "games/": keyState({ initial: {}, onMessage }) };
   const activities = { charge: { run: () => null } };
-  const actors = [actor({ prefix: "orders/", initial: {}, methods: { get: method(() => null) }, activities })];
+  const actors = [
+    actor({ prefix: "orders/", initial: {}, methods: { get: method(() => null) }, activities }),
+  ];
   await using worker = await attach(url, { token, keyStates, actors });
   await until("the worker is counted", async () => (await servedPage()).includes('version="1"'));
   // A metric without samples shows no labels.

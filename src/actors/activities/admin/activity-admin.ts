@@ -98,11 +98,13 @@ export class ActivityAdmin {
       throw usageError("changeActivity: the action is missing: give retry, cancel or discard");
     using operation = this.#operation("changeActivity", call);
     await this.#checkActor(key, operation);
-    if (!(await new ActivityReader(this.options, operation).has({ key, id }))) throw noActivityError({ key, id });
+    if (!(await new ActivityReader(this.options, operation).has({ key, id })))
+      throw noActivityError({ key, id });
     const result = await this.#write({ key, id }, change, operation).catch((error: unknown) => {
       throw mayHaveWritten(error) ? maybeChangedActivityError(key, error) : error;
     });
-    if (result === null || isDiscarded(result.before ?? result.activity)) throw noActivityError({ key, id });
+    if (result === null || isDiscarded(result.before ?? result.activity))
+      throw noActivityError({ key, id });
     const { activity } = result;
     const changed = result.before !== null;
     if (action === ActivityAction.DISCARD) return { changed };
@@ -146,8 +148,16 @@ export class ActivityAdmin {
   }
 
   /** null: the activity has ended since it was read. */
-  async #write(name: ActivityName, change: Change, operation: Operation): Promise<ChangedActivity | null> {
-    return await this.#rows.change(name, (activity) => isDiscarded(activity) ? activity : change(activity, this.#now()), operation.limits());
+  async #write(
+    name: ActivityName,
+    change: Change,
+    operation: Operation,
+  ): Promise<ChangedActivity | null> {
+    return await this.#rows.change(
+      name,
+      (activity) => (isDiscarded(activity) ? activity : change(activity, this.#now())),
+      operation.limits(),
+    );
   }
 
   /** Reads pages of the store until one has a match, or the limit of pages or of time is reached. */

@@ -200,7 +200,7 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
     names: { "stateHandlers.handlers.prefix": "write prefix" },
     others: `process allowsUnserved knowsWorkers wasWorker ${within(
       "stateHandlers.handlers",
-      `handlesAlarm alarmTimeoutMs version maxConcurrentAlarms maxThreads methods.names ${ALARM_POLICIES}`,
+      `handlesAlarm alarmTimeoutMs version maxConcurrentAlarms maxThreads methods.names ${ALARM_POLICIES} ${within("activities", "name hasDone hasFailed")}`,
     )}`,
     request: (prefix) => ({ stateHandlers: { handlers: [{ prefix }] } }),
   },

@@ -143,6 +143,26 @@ test("two waiting workers each get half of the activities that are still due", (
   expect(counts.toSorted((a, b) => b - a)).toEqual([20, 10]);
 });
 
+test("a second copy of a poll fails, and begins no attempts that its worker would never get", () => {
+  const story = new DispatchStory();
+  const [, id = ""] = story.start(2);
+  story.take({ sequence: 7 });
+  expect(story.outcome(story.poll({ sequence: 7 })).error?.code).toBe("outcome_unknown");
+  expect(story.row(id)?.running).toBeUndefined();
+});
+
+test("a retry is on time after the leader's wall clock was an hour behind", () => {
+  const story = new DispatchStory();
+  const { machine } = story.settledLeader();
+  const at = Math.floor(story.wallMs) + 3_000;
+  story.cluster.jump(machine, -3_600_000);
+  const [id] = story.start(1, { at, attempts: 1 });
+  expect(story.value(story.poll({ waitMs: 1_000 })).attempts).toEqual([]);
+  story.cluster.jump(machine, 3_600_000);
+  expect(story.value(story.poll()).attempts).toMatchObject([{ id }]);
+  expect(story.wallMs - at).toBeWithin(0, 200);
+});
+
 test("the attempts of a failed poll are taken back without a lease's delay, and do not count", () => {
   const story = new DispatchStory();
   const [id = ""] = story.start(1);

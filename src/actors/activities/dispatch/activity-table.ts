@@ -17,6 +17,8 @@ const RESERVED_PER_NAME = 1_000;
 /** Maximum activities that become due in one tick of the event loop. */
 const DUE_PER_TICK = 1_000;
 const MAX_TIMER_MS = 60_000;
+/** Milliseconds by which the wall clock must move against the monotonic one to count as set. */
+const JUMP_MS = 1_000;
 /** Back-off of an activity on which the dispatcher could not act. */
 const PAUSE_MS = { first: 25, longest: 2_000 } as const;
 /** Milliseconds without a new attempt before that of a suspect, and at most before that of one with the blame for a crash. */
@@ -68,6 +70,8 @@ export class ActivityTable {
   readonly #sizes = { running: 0, due: 0, later: 0 };
   #timer: Timer | null = null;
   #firesAt = Infinity;
+  /** The wall clock's lead over the monotonic one, by which the sleeping activities were scheduled. */
+  #wallLeadMs = 0;
 
   constructor(private readonly options: ActivityTableOptions) {
     onAbort(options.signal, () => this.#timer?.cancel());
@@ -93,6 +97,7 @@ export class ActivityTable {
 
   /** Takes a version of a row, unless a newer one is known. Returns the new entry, if there is one. */
   apply(name: ActivityName, row: Omit<ActivityVersion, "version">): TrackedActivity | undefined {
+    this.followWallClock();
     const before = this.#byKey.get(name.key)?.get(name.id);
     const prefix = this.options.prefixOf(name.key);
     if (prefix === null || (before !== undefined && before.timestamp >= row.timestamp)) return;
@@ -134,6 +139,20 @@ export class ActivityTable {
     if (activity.stage !== "taken") return;
     const backoffMs = Math.min(PAUSE_MS.longest, PAUSE_MS.first * 2 ** activity.pauses++);
     this.#schedule(activity, this.options.clock.now() + (ms ?? backoffMs));
+  }
+
+  /** Schedules the sleeping activities again if the wall clock was set, since their stored times are by that clock. */
+  followWallClock(): void {
+    const { clock } = this.options;
+    const now = clock.now();
+    const jumpMs = clock.wallMicros() / 1e3 - now - this.#wallLeadMs;
+    if (Math.abs(jumpMs) < JUMP_MS) return;
+    this.#wallLeadMs += jumpMs;
+    for (const activity of this.#sleeping.take(Number.MAX_VALUE, Infinity)) {
+      if (activity.dueAt > now)
+        activity.checkAt = activity.dueAt = Math.max(now, activity.dueAt - jumpMs);
+      this.#schedule(activity, activity.checkAt);
+    }
   }
 
   /** Sorted by prefix and name. */

@@ -162,6 +162,7 @@ export class Dispatcher {
     while (!signal.aborted) {
       this.#workers.dropSilent();
       this.#parts.table.dropUnusedQueues();
+      this.#parts.table.followWallClock();
       await crashes.check();
       await sleep(runtime.clock, CHECK_MS, signal).catch(() => {}); // the loop ends
     }

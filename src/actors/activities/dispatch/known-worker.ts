@@ -11,7 +11,7 @@ export class KnownWorker {
   readonly running = new Map<TrackedActivity, number>();
   offers: ReadonlyMap<ActivityQueue, CheckedOffer> = new Map();
   /** The greatest `sequence` of its polls. */
-  sequence = 0;
+  sequence = -1;
   /** Number of its polls in progress. */
   polls = 0;
   /** Lets its waiting poll check again whether it can respond. */

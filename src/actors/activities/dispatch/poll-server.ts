@@ -46,6 +46,8 @@ export class PollServer {
     const worker = workers.ofPoll(poll.worker);
     // The worker has given up a poll that a later one has overtaken.
     if (poll.sequence < worker.sequence) return { lease };
+    // The worker gets only one response to the copies of a poll. After an error it has the other's attempts taken back.
+    if (poll.sequence === worker.sequence) throw repeatedPollError();
     worker.sequence = poll.sequence;
     worker.wake?.();
     worker.setOffers(this.#offersOf(poll));
@@ -185,4 +187,9 @@ export class PollServer {
         await rows.change(activity, (each) => afterAloneTime(each, token), {}),
       );
   }
+}
+
+function repeatedPollError(): HedgerowError {
+  const problem = "acquireActivities: the call has arrived twice";
+  return new HedgerowError("outcome_unknown", `${problem}: call again, with a greater sequence`);
 }

@@ -18,7 +18,7 @@ export interface TrackedActivity extends ActivityName, HeapEntry {
   /** Milliseconds for which a worker must have begun nothing before this activity's attempt. */
   readonly quietMs: number;
   /** When it was or becomes due, by the monotonic clock. */
-  readonly dueAt: number;
+  dueAt: number;
   /** The limit of memory towards which it counts. */
   readonly pool: "running" | "due" | "later";
   /** `sleeping`: in the table's heap. `due`: in its list. `taken`: the dispatcher works on it, or it has no list. */

@@ -24,7 +24,7 @@ import (
 //	total, err := Add.Call(ctx, Counters.At(cluster, "7"), 5)
 //
 // [Method1] describes the methods, and [ActorHandlers] implements them. Each run of a method or an alarm is called a
-// step. [KeyState] has the rules for T and for steps. Give each kind of actor its own type T: the compiler then refuses
+// step. Slow work belongs in an [Activity]. [KeyState] has the rules for T and for steps. Give each kind of actor its own type T: the compiler then refuses
 // a call of another kind's method.
 type Actor[T any] struct {
 	// The start of each key, such as "counters/". Required.
@@ -59,6 +59,8 @@ type ActorHandlers[T any] struct {
 	AlarmTimeout time.Duration
 	// Named alarms, each with its own time, handler and retries. They work without OnAlarm.
 	Alarms Alarms[T]
+	// Slow work that steps start, and that runs beside the actor. This process runs the attempts.
+	Activities Activities[T]
 	// Maximum alarms and queued calls of this prefix that run at once in this process, from 1 to 192. Default: 192 of
 	// each. The limit may be exceeded to avoid a deadlock: if an alarm's handler calls another key, that key's due alarm
 	// must run before the call.
@@ -100,7 +102,7 @@ func (h ActorHandlers[T]) prepareActor(what string, logger *slog.Logger) (*state
 	if h.OnAlarm != nil {
 		handlers.OnAlarm = func(ctx context.Context, state *T, step *Step) error { return h.OnAlarm(state, ctx, step) }
 	}
-	prepared, failure := handlers.prepareAs("the actor", what, logger)
+	prepared, failure := handlers.prepareAs("the actor", what, h.Activities, logger)
 	if failure == nil {
 		prepared.methods = &pb.MethodNames{Names: slices.Sorted(maps.Keys(methods))}
 	}

@@ -50,20 +50,16 @@ func cpuTime() time.Duration {
 func BenchmarkMethodAgainstHandler(b *testing.B) {
 	const bid hedgerow.Method2[lot, string, int, int] = "bid"
 	method := hedgerow.ActorHandlers[lot]{Actor: hedgerow.Actor[lot]{Prefix: "lots/"}, Methods: hedgerow.Methods[lot]{bid.Handle((*lot).bid)}}
-	prepare := func(handlers any) offline.Run {
-		run, _, err := offline.Prepare(handlers)
-		return must(run, err)
-	}
-	runs := []offline.Run{prepare(method), prepare(hedgerow.KeyState[lot]{OnMessage: bidByHand})}
+	kinds := []offline.Handlers{must(offline.Prepare(method)), must(offline.Prepare(hedgerow.KeyState[lot]{OnMessage: bidByHand}))}
 	stored := `{"status":"open","price":10,"bidder":"ann"}`
 	delivery := &pb.Delivery{Key: "lots/7", Data: []byte(`{"method":"bid","args":["bob",12]}`), Step: &pb.StepInput{State: &stored}}
 	const stepsInTurn = 5000
 	var spent [2]time.Duration
 	for b.Loop() {
-		for i, run := range runs {
+		for i, kind := range kinds {
 			start := cpuTime()
 			for range stepsInTurn {
-				if result := run(b.Context(), delivery); string(result.GetReply()) != "12" {
+				if result := kind.Run(b.Context(), delivery); string(result.GetReply()) != "12" {
 					b.Fatal(result)
 				}
 			}

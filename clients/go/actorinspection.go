@@ -20,6 +20,8 @@ type ActorInfo struct {
 	Owner string
 	// The alarm without a name first.
 	Alarms []AlarmInfo
+	// The unfinished activities, oldest first.
+	Activities []ActivityInfo
 	// Up to 100 calls: those that wait in their order, and then the rejected ones.
 	QueuedCalls        []QueuedCallInfo
 	HasMoreQueuedCalls bool
@@ -42,6 +44,26 @@ type AlarmInfo struct {
 	Attempts int
 	// The error of the last failed attempt, if any.
 	Error string
+}
+
+// ActivityInfo is one activity of an [ActorInfo].
+type ActivityInfo struct {
+	ID, Name string
+	// "waiting" for its first attempt, "running", "retrying", "ending" while it waits for OnDone or OnFailed, or "failed"
+	// if it needs an operator. Later releases may add phases.
+	Phase string
+	// Time of the step that has started it.
+	StartedAt time.Time
+	// While it runs, the start of the attempt. Otherwise the time of the next attempt or step. Zero if there is none.
+	Time time.Time
+	// Number of attempts that have begun.
+	Attempts int
+	// The error of the last failed attempt, or of its OnDone or OnFailed, if any.
+	Error string
+	// Whether its cancellation was requested.
+	IsCanceled bool
+	// Name of the process that runs the attempt. Empty if none runs, and for a scope that may not write the key.
+	Worker string
 }
 
 // QueuedCallInfo is one queued call of an [ActorInfo].
@@ -76,8 +98,8 @@ type StepInfo struct {
 	IsAbandoned bool
 }
 
-// InspectActor returns the state, alarms, queued calls and running steps of the actor with this key. It calls no handler,
-// and waits for none:
+// InspectActor returns the state, alarms, activities, queued calls and running steps of the actor with this key. It calls no
+// handler, and waits for none:
 //
 //	info, err := cluster.InspectActor(ctx, Subscriptions.Prefix+"ann")
 //
@@ -99,6 +121,9 @@ func (c *Client) InspectActor(ctx context.Context, key string) (ActorInfo, error
 	info := ActorInfo{Key: key, State: actor.State.GetValue(), Owner: actor.Owner, HasMoreQueuedCalls: queued.Next != ""}
 	for _, alarm := range actor.Alarms {
 		info.Alarms = append(info.Alarms, alarmInfoOf(alarm))
+	}
+	for _, activity := range actor.Activities {
+		info.Activities = append(info.Activities, activityInfoOf(activity))
 	}
 	for _, call := range queued.Calls {
 		info.QueuedCalls = append(info.QueuedCalls, queuedCallInfoOf(call, actor.Running))
@@ -127,6 +152,30 @@ func (c *Client) RetryAlarm[Name ~string](ctx context.Context, key string, name 
 	p := policy{what: "RetryAlarm", writes: true, atMostOnce: true}
 	response, err := callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.ChangeAlarmResponse, error) {
 		return e.actors.ChangeAlarm(ctx, request)
+	})
+	return response.GetChanged(), err
+}
+
+// RetryActivity ends the pause of an activity that awaits a retry, and gives a failed activity new attempts. If it has a
+// result, only its OnDone is retried. It returns false if the activity needs no retry, as while it runs:
+//
+//	isRetried, err := cluster.RetryActivity(ctx, info.Key, info.Activities[0].ID)
+//
+// A scope needs "rw" for the key. It fails with [ErrNotFound] without such an activity.
+func (c *Client) RetryActivity(ctx context.Context, key, id string) (bool, error) {
+	return c.changeActivity(ctx, "RetryActivity", &pb.ChangeActivityRequest{Key: key, Id: id, Action: pb.ActivityAction_ACTIVITY_ACTION_RETRY})
+}
+
+// CancelActivity cancels an activity like [Step.CancelActivity], and does not wait for its end. It returns false if the
+// activity is canceled already, or has a result. Its errors are those of [Client.RetryActivity].
+func (c *Client) CancelActivity(ctx context.Context, key, id string) (bool, error) {
+	return c.changeActivity(ctx, "CancelActivity", &pb.ChangeActivityRequest{Key: key, Id: id, Action: pb.ActivityAction_ACTIVITY_ACTION_CANCEL})
+}
+
+func (c *Client) changeActivity(ctx context.Context, what string, request *pb.ChangeActivityRequest) (bool, error) {
+	p := policy{what: what, writes: true, atMostOnce: true}
+	response, err := callEndpoints(ctx, c, p, func(ctx context.Context, e *endpoint) (*pb.ChangeActivityResponse, error) {
+		return e.actors.ChangeActivity(ctx, request)
 	})
 	return response.GetChanged(), err
 }
@@ -160,6 +209,17 @@ func alarmInfoOf(alarm *pb.AlarmStatus) AlarmInfo {
 		info.Phase = "late"
 	case alarm.GetRetrying():
 		info.Phase = "retrying"
+	}
+	return info
+}
+
+func activityInfoOf(activity *pb.ActivityStatus) ActivityInfo {
+	info := ActivityInfo{
+		ID: activity.Id, Name: activity.Name, Phase: activity.Phase, StartedAt: activity.StartTime.AsTime(),
+		Attempts: int(activity.Attempts), Error: activity.Error, IsCanceled: activity.IsCanceled, Worker: activity.Worker,
+	}
+	if activity.Time != nil {
+		info.Time = activity.Time.AsTime()
 	}
 	return info
 }

@@ -18,6 +18,8 @@ const maxNamedAlarms = 16
 
 var alarmNamePattern = regexp.MustCompile(`^[A-Za-z][\w-]{0,63}$`)
 
+const alarmNameFix = `give up to 64 letters, digits, "_" and "-", and begin with a letter`
+
 // alarmTable has the validated Alarms of one actor or KeyState.
 type alarmTable[T any] struct {
 	handlers map[string]func(*T, context.Context, *Step) error
@@ -37,8 +39,7 @@ func newAlarmTable[T any](what string, alarms Alarms[T]) (table alarmTable[T], _
 	for _, alarm := range alarms {
 		switch {
 		case !alarmNamePattern.MatchString(alarm.name):
-			const fix = `give up to 64 letters, digits, "_" and "-", and begin with a letter`
-			return table, usageError("%s has the invalid name %.80q: %s", what, alarm.name, fix)
+			return table, usageError("%s has the invalid name %.80q: %s", what, alarm.name, alarmNameFix)
 		case table.handlers[alarm.name] != nil:
 			return table, usageError("%s has the name %q twice: drop one", what, alarm.name)
 		case alarm.run == nil:

@@ -61,6 +61,9 @@ type AttachConfig struct {
 	RecoverHandlers bool
 	// Serves the methods of these actors. The rules of KeyStates apply, and no two prefixes of both fields may overlap.
 	Actors Actors
+	// Time that [Client.Close] gives the running attempts of each [Activity], before their contexts end. Default: 20
+	// seconds, which fits the 30 seconds after which Kubernetes kills a pod.
+	ActivityGrace time.Duration
 	// Handles the streams of [Client.StreamToLeader] while this process leads. Calls run concurrently.
 	OnStream StreamHandler
 	// Handles the streams of [Client.StreamBroadcast]. Calls run concurrently.
@@ -78,7 +81,7 @@ func (config *AttachConfig) hasLeaderHandler() bool {
 // a candidate for the leadership while it has OnSend, OnStream or a [AttachedNode.WhileLeader] task. It is one for keys
 // while it has Actors, KeyStates, OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
 //
-// A panic in a task, or in the step of a [KeyState], is a failure, and is logged with its stack. A panic in an observer
+// A panic in a task, a step or an [Activity] is a failure, and is logged with its stack. A panic in an observer
 // ends the process, and so does one in a handler without [AttachConfig.RecoverHandlers].
 type AttachedNode struct {
 	*Client
@@ -91,6 +94,8 @@ type AttachedNode struct {
 	retries     workerRetries
 	leads, owns role
 	leader      atomic.Pointer[knownLeader]
+	// nil if the process declares no activity.
+	activities *activityWorker
 	// The running steps of a worker by key, each with an *atomic.Bool that Owned sets.
 	workerSteps sync.Map
 	// Asks for a renewal. Several causes share one.
@@ -138,6 +143,9 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	case len(config.Addresses) > 1 && !mayBeWorker:
 		const problem = "only a worker, which has Actors or KeyStates and no other handler, takes several addresses"
 		return nil, usageError("%s: give only the URL of the node beside this process", problem)
+	}
+	if grace := config.ActivityGrace; grace != 0 && (grace < time.Millisecond || grace > maxActivityGrace) {
+		return nil, usageError("AttachConfig.ActivityGrace is %v: give a millisecond to a day, such as 20*time.Second", grace)
 	}
 	client, err := Connect(config.Config)
 	if err != nil {
@@ -206,7 +214,7 @@ func newAttachedNode(client *Client, config AttachConfig, states stateHandlers) 
 	if config.OnKey != nil || len(states) > 0 {
 		n.assume(&n.owns)
 	}
-	client.detach = n.leave
+	client.detach, n.activities = n.leave, startActivityWorker(n)
 	return n
 }
 
@@ -374,6 +382,9 @@ func (n *AttachedNode) reportGap() {
 
 // leave is the first step of Close. The renewals go on until the work has ended, and confirm the end of each grant.
 func (n *AttachedNode) leave() {
+	if n.activities != nil { // first, since activities may call this process's actors
+		n.activities.close()
+	}
 	n.handlers.closeWithin(drainTimeout)
 	n.grants.close()
 	n.startLeaving(closedError())

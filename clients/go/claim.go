@@ -42,7 +42,7 @@ type grant struct {
 
 type leaseResponse interface{ GetLease() *durationpb.Duration }
 
-// claim is a lock, permit or attempt of a schedule that this client renews until it is released or lost.
+// claim is a lock, permit or attempt of a schedule or activity that this client renews until it is released or lost.
 type claim struct {
 	client *Client
 	what   string
@@ -84,15 +84,31 @@ type claim struct {
 	needsOwnCall bool
 }
 
-// confirm returns when a grant's lease is known to be valid. If the grant is lost or ctx ends before that, it
-// releases the grant. The caller must be in c.waits or c.jobs.
-func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, error) {
+// newClaim returns a claim that is neither confirmed nor renewed yet.
+func (c *Client) newClaim(what string, g grant, now time.Time) *claim {
 	cl := &claim{client: c, what: what, grant: g, confirmed: make(chan struct{}), ended: make(chan struct{}), lease: g.lease}
 	cl.ctx, cl.cancel = context.WithCancelCause(context.Background())
 	cl.workCtx, cl.interrupt = context.WithCancelCause(cl.ctx)
 	cl.callCtx, cl.abortCalls = context.WithCancel(context.Background())
-	now := time.Now()
 	cl.deadline, cl.needsOwnCall = now.Add(g.lease), true
+	return cl
+}
+
+// hold is like confirm, for a grant of which the caller knows that at least half of the lease is left.
+func (c *Client) hold(what string, g grant) *claim {
+	now := time.Now()
+	cl := c.newClaim(what, g, now)
+	cl.apply(renewalOutcome{lease: g.lease}, g.sentAt, now)
+	c.claims.Store(cl, nil)
+	c.renewer.add(cl)
+	return cl
+}
+
+// confirm returns when a grant's lease is known to be valid. If the grant is lost or ctx ends before that, it
+// releases the grant. The caller must be in c.waits or c.jobs.
+func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, error) {
+	now := time.Now()
+	cl := c.newClaim(what, g, now)
 	// After a longer wait the lease is uncertain, and a renewal must confirm it.
 	if !hasPassedAt(now, g.sentAt.Add(cl.leaseOver(8))) {
 		cl.apply(renewalOutcome{lease: g.lease}, g.sentAt, now)

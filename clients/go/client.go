@@ -186,11 +186,12 @@ func (config Config) check() error {
 // permit has 5 seconds, or its claim is left to expire. After 3 of either 5 seconds, all waits for locks, permits,
 // watches, subscriptions and streams fail with [ErrStopped]. So do all calls after Close.
 //
-// Called by one of this client's jobs, tasks or handlers, Close returns at once, and the client closes when that work has returned. From other
-// work under a lock or permit, call it with `go`.
+// Called by one of this client's jobs, tasks, handlers or activities, Close returns at once, and the client closes when that work has
+// returned. From other work under a lock or permit, call it with `go`.
 //
-// An [AttachedNode] first gives its running handlers half a second. Then it gives up its leadership and keys, and waits
-// up to 5 seconds for its handlers and tasks.
+// An [AttachedNode] first starts no further activity, and gives the running ones their [AttachConfig.ActivityGrace]. Then
+// its running handlers get half a second. Then it gives up its leadership and keys, and waits up to 5 seconds for its
+// handlers and tasks.
 //
 // Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
 func (c *Client) Close() error {

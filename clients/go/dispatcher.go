@@ -229,6 +229,10 @@ func handlerName(delivery *pb.Delivery) string {
 		return streamHandlerNames[delivery.Kind]
 	case !isStep(delivery):
 		return handlerNames[delivery.Kind]
+	case delivery.Step.ActivityEnd.GetFailure() != nil:
+		return "OnFailed of " + delivery.Step.ActivityEnd.Name
+	case delivery.Step.ActivityEnd != nil:
+		return "OnDone of " + delivery.Step.ActivityEnd.Name
 	case delivery.Step.AlarmName != nil:
 		return "alarm " + *delivery.Step.AlarmName
 	case delivery.Step.IsAlarm:
@@ -299,7 +303,12 @@ func (config *AttachConfig) handlingOf(delivery *pb.Delivery) (h handling, subje
 // handlerResult returns the result of a handler that has run. change is nil unless the delivery is a step.
 func handlerResult(delivery *pb.Delivery, reply []byte, change *pb.StepChange, err error) *pb.DeliveryResult {
 	if err == nil {
-		return &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Reply{Reply: reply}, Change: change}
+		result := &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Reply{Reply: reply}, Change: change}
+		if len(change.GetStartedActivities())+len(change.GetCanceledActivities()) > 0 {
+			// In a rolling update, a node of 0.11.0 must fail the step, and not store its state without its activities.
+			result.Change, result.ChangeWithActivities = nil, change
+		}
+		return result
 	}
 	if result := rejectionResult(delivery, err); result != nil {
 		return result
@@ -312,6 +321,10 @@ func refusal(delivery *pb.Delivery) *pb.DeliveryResult {
 }
 
 func failureResult(number uint64, text string) *pb.DeliveryResult {
-	text = strings.ToValidUTF8(text[:min(len(text), maxHandlerError)], "")
-	return &pb.DeliveryResult{Number: number, Result: &pb.DeliveryResult_Failure{Failure: text}}
+	return &pb.DeliveryResult{Number: number, Result: &pb.DeliveryResult_Failure{Failure: handlerErrorText(text)}}
+}
+
+// handlerErrorText makes the text of a handler's error fit for a request.
+func handlerErrorText(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxHandlerError)], "")
 }

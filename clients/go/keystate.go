@@ -88,6 +88,7 @@ type stateHandler struct {
 	alarmTimeout time.Duration
 	// The names and policies of the Alarms, or nil if there are none.
 	namedAlarms *pb.NamedAlarmHandlers
+	activities  []*declaredActivity
 	// MaxConcurrentAlarms, or 0 for the node's default.
 	maxAlarms uint32
 	// The version of the state's type. The zero value means version 1.
@@ -98,12 +99,12 @@ type stateHandler struct {
 }
 
 func (k KeyState[T]) prepare(what string, logger *slog.Logger) (*stateHandler, *Error) {
-	return k.prepareAs("the KeyState", what, logger)
+	return k.prepareAs("the KeyState", what, nil, logger)
 }
 
 // prepareAs implements prepare, also for actors. noun is "the KeyState" or "the actor". It names the handlers in the
 // error of a step that sets an alarm although they have no OnAlarm.
-func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHandler, *Error) {
+func (k KeyState[T]) prepareAs(noun, what string, activities Activities[T], logger *slog.Logger) (*stateHandler, *Error) {
 	switch {
 	case k.OnMessage == nil:
 		return nil, usageError("%s has no OnMessage: add one", what)
@@ -122,10 +123,14 @@ func (k KeyState[T]) prepareAs(noun, what string, logger *slog.Logger) (*stateHa
 	if failure != nil {
 		return nil, failure
 	}
+	table, failure := newActivityTable(what+".Activities", activities)
+	if failure != nil {
+		return nil, failure
+	}
 	warnings := fieldWarnings{logger, &warnedFields{}}
-	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, alarms: alarms, logger: logger, warnings: warnings}
+	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, alarms: alarms, activities: table, logger: logger, warnings: warnings}
 	return &stateHandler{
 		handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),
-		namedAlarms: alarms.declared, version: uint32(k.Version), run: runner.run,
+		namedAlarms: alarms.declared, activities: table.declared, version: uint32(k.Version), run: runner.run,
 	}, nil
 }

@@ -80,19 +80,25 @@ func (c *Client) lock(ctx context.Context, name string, waits bool, options []Lo
 			acquisitionID = rand.Text()
 		}
 		token := response.GetToken()
-		renewal := &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token}
-		return grant{
-			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt,
-			kind: "lock for " + settings.lease.String(), renewal: renewal, shared: c.claimRenewals, wanted: settings.lease,
-			renew: func(ctx context.Context, e *endpoint) (leaseResponse, error) { return e.api.AcquireLock(ctx, renewal) },
-			release: func(ctx context.Context) error {
-				_, err := call(ctx, c, holding, api.ReleaseLock, &pb.ReleaseLockRequest{Name: name, Token: token})
-				return err
-			},
-		}, err
+		g := c.lockGrant(&pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token}, response.GetLease().AsDuration(), sentAt)
+		g.release = func(ctx context.Context) error {
+			_, err := call(ctx, c, holding, api.ReleaseLock, &pb.ReleaseLockRequest{Name: name, Token: token})
+			return err
+		}
+		return g, err
 	})
 	if err != nil {
 		return Held{}, err
 	}
 	return Held{Name: name, Token: claim.grant.id, claim: claim}, nil
+}
+
+// lockGrant returns the grant of the lock that this request renews. The caller adds its release.
+func (c *Client) lockGrant(renewal *pb.AcquireLockRequest, lease time.Duration, sentAt time.Time) grant {
+	wanted := time.Duration(renewal.LeaseMs) * time.Millisecond
+	return grant{
+		id: renewal.Token, lock: renewal.Name, lease: lease, sentAt: sentAt,
+		kind: "lock for " + wanted.String(), renewal: renewal, shared: c.claimRenewals, wanted: wanted,
+		renew: func(ctx context.Context, e *endpoint) (leaseResponse, error) { return e.api.AcquireLock(ctx, renewal) },
+	}
 }

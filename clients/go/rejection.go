@@ -33,8 +33,9 @@ type Rejection struct {
 // The code has 1 to 64 letters, digits, "_", "-" and ".". For another one the result is [ErrInvalidArgument], so the
 // handler fails. The text is cut to 500 characters.
 //
-// A rejection is an ordinary failure in OnBroadcast and the handler of an alarm or a stream. So is an ErrRejected that a
-// handler has received from another key: call Reject to pass it on.
+// An [Activity] that returns a rejection gets no further attempt. A rejection is an ordinary failure in OnBroadcast, OnDone,
+// OnFailed and the handler of an alarm or a stream. So is an ErrRejected that a handler has received from another key: call
+// Reject to pass it on.
 func Reject(code, text string) error {
 	if code == "" || len(code) > maxRejectionCode || strings.ContainsFunc(code, isInvalidInCode) {
 		return usageError(`the code of a rejection is invalid: give 1 to %d letters, digits, "_", "-" and ".", such as "not_your_turn"`, maxRejectionCode)
@@ -89,7 +90,8 @@ func hasOtherError(err error) bool {
 // rejectionResult returns nil, unless a handler's error rejects a message whose sender can be refused.
 func rejectionResult(delivery *pb.Delivery, err error) *pb.DeliveryResult {
 	var own ownRejection
-	isPlainFailure := delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_BROADCAST || isStream(delivery) || delivery.Step.GetIsAlarm()
+	isPlainFailure := delivery.Kind == pb.DeliveryKind_DELIVERY_KIND_BROADCAST || isStream(delivery) ||
+		delivery.Step.GetIsAlarm() || delivery.Step.GetActivityEnd() != nil
 	if isPlainFailure || !errors.As(err, &own) {
 		return nil
 	}

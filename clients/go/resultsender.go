@@ -3,6 +3,8 @@ package hedgerow
 import (
 	"sync"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "hedgerow/hedgerowv1"
 )
 
@@ -49,6 +51,9 @@ func (s *resultSender) take() (results []*pb.DeliveryResult) {
 	bytes := 0
 	for _, result := range s.queued {
 		bytes += len(result.GetReply()) + len(result.GetFailure()) + len(result.Change.GetState())
+		if result.ChangeWithActivities != nil {
+			bytes += proto.Size(result.ChangeWithActivities)
+		}
 		bytes += len(result.Rejection.GetCode()) + len(result.Rejection.GetText())
 		if len(results) == maxResults || (len(results) > 0 && bytes > maxResultBytes) {
 			break
@@ -95,7 +100,7 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 // withoutReplies replaces the replies and states that a proxy refuses. Repeating them would block all later results.
 func withoutReplies(results []*pb.DeliveryResult, reason *Error) (replaced []*pb.DeliveryResult) {
 	for _, result := range results {
-		if result.Change.GetState() != "" {
+		if result.Change.GetState() != "" || result.ChangeWithActivities != nil {
 			result = failureResult(result.Number, "the result of the step is too large, and nothing was stored: "+reason.Message)
 		} else if len(result.GetReply()) > 0 {
 			result = failureResult(result.Number, "the reply was not sent: "+reason.Message)

@@ -33,6 +33,7 @@ func newStateHandlers(states KeyStates, actors Actors, logger *slog.Logger) (sta
 	if failure := overlapError("KeyStates", prefixes); failure != nil {
 		return nil, failure
 	}
+	activities := 0
 	for i, actor := range actors {
 		what := fmt.Sprintf("Actors[%d]", i)
 		if actor == nil {
@@ -41,7 +42,10 @@ func newStateHandlers(states KeyStates, actors Actors, logger *slog.Logger) (sta
 		if handlers[actor.prefix()], failure = actor.prepareActor(what, logger); failure != nil {
 			return nil, failure
 		}
-		prefixes = append(prefixes, actor.prefix())
+		prefixes, activities = append(prefixes, actor.prefix()), activities+len(handlers[actor.prefix()].activities)
+	}
+	if activities > maxActivityOffers {
+		return nil, usageError("Actors have %d Activities in all: give one process at most %d", activities, maxActivityOffers)
 	}
 	return handlers, overlapError("Actors", prefixes)
 }
@@ -70,10 +74,23 @@ func (handlers stateHandlers) declaration() *pb.StateHandlers {
 }
 
 func (h *stateHandler) declaration(prefix string) *pb.StateHandler {
-	return &pb.StateHandler{
+	declared := &pb.StateHandler{
 		Prefix: prefix, HandlesAlarm: h.handlesAlarm, AlarmTimeoutMs: ceilMilliseconds(h.alarmTimeout), NamedAlarms: h.namedAlarms,
 		MaxConcurrentAlarms: &h.maxAlarms, Version: &h.version, Methods: h.methods,
 	}
+	for _, activity := range h.activities {
+		declared.Activities = append(declared.Activities, activity.steps)
+	}
+	return declared
+}
+
+// handlesEnd reports whether the activity has the OnDone or OnFailed that its outcome needs.
+func (h *stateHandler) handlesEnd(end *pb.ActivityEnd) bool {
+	activity := findActivity(h.activities, end.Name)
+	if end.GetFailure() != nil {
+		return activity != nil && activity.steps.HasFailed
+	}
+	return activity != nil && activity.steps.HasDone
 }
 
 // run calls the handler for a message or alarm that the node has delivered. It returns the handler's reply, and the
@@ -84,7 +101,9 @@ func (handlers stateHandlers) run(ctx context.Context, delivery *pb.Delivery, no
 	if h == nil {
 		return nil, nil, fmt.Errorf(problem, "handlers", delivery.Step.Prefix)
 	}
-	switch name := delivery.Step.AlarmName; {
+	switch name, end := delivery.Step.AlarmName, delivery.Step.ActivityEnd; {
+	case end != nil && !h.handlesEnd(end):
+		return nil, nil, fmt.Errorf(problem, handlerName(delivery), delivery.Step.Prefix)
 	case name != nil && !declaresAlarm(h.namedAlarms.GetHandlers(), *name):
 		return nil, nil, fmt.Errorf(problem, fmt.Sprintf("alarm %q", *name), delivery.Step.Prefix)
 	case name == nil && delivery.Step.IsAlarm && !h.handlesAlarm:

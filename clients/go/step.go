@@ -34,14 +34,16 @@ type Step struct {
 	// Empty if the handlers have an OnAlarm. Otherwise it is "the actor" or "the KeyState", for the error of SetAlarm.
 	lacksOnAlarm string
 	// The named alarms that the step's handlers declare, and the times of the key's named alarms that are pending.
-	declaredAlarms []*pb.NamedAlarmHandler
-	namedTimes     []*pb.NamedAlarmTime
+	declaredAlarms     []*pb.NamedAlarmHandler
+	namedTimes         []*pb.NamedAlarmTime
+	declaredActivities []*declaredActivity
 
 	mu sync.Mutex
 	// The change of the alarm without a name.
 	alarm alarmChange
 	// One change for each named alarm that the step has set or canceled.
 	namedChanges []*pb.NamedAlarmChange
+	activities   activityChanges
 	deletesKey   bool
 	hasEnded     bool
 	// The error for the handler's first invalid call of a method, such as SetAlarm after Delete. It fails the step.
@@ -69,8 +71,9 @@ func (s *Step) CancelAlarm() {
 	s.record("CancelAlarm", func() { s.alarm = alarmChange{action: cancelsAlarm} })
 }
 
-// Delete deletes the key's state and all its alarms. The next message begins with the initial state. No alarm fires
-// afterwards. So if a cleanup must follow, set an alarm instead, and let its handler clean up and then call Delete.
+// Delete deletes the key's state and all its alarms, and cancels its activities without OnDone or OnFailed. The next
+// message begins with the initial state. So if a cleanup must follow, start it as an [Activity], and call Delete in its
+// OnDone.
 func (s *Step) Delete() {
 	s.record("Delete", func() { s.deletesKey = true })
 }
@@ -157,8 +160,8 @@ func (s *Step) record(method string, apply func()) {
 	apply()
 }
 
-// end ends the step. It returns the changes of alarms or the deletion that the handler has asked for, and the error of
-// its first invalid call. The caller adds the new state to the change.
+// end ends the step. It returns the changes of alarms and activities or the deletion that the handler has asked for, and
+// the error of its first invalid call. The caller adds the new state to the change.
 func (s *Step) end() (change *pb.StepChange, misuse *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,6 +171,7 @@ func (s *Step) end() (change *pb.StepChange, misuse *Error) {
 		return change, s.misuse
 	}
 	change.AlarmInMs, change.AlarmAtMs, change.CancelAlarm = s.alarm.fields()
+	s.activities.addTo(change)
 	if len(s.namedChanges) > 0 {
 		change.NamedAlarms = &pb.NamedAlarmChanges{Changes: s.namedChanges}
 	}

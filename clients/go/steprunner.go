@@ -8,7 +8,6 @@ import (
 	"log/slog"
 
 	pb "hedgerow/hedgerowv1"
-	"hedgerow/internal/offline"
 	"hedgerow/internal/statejson"
 )
 
@@ -17,11 +16,12 @@ import (
 type stepRunner[T any] struct {
 	handlers KeyState[T]
 	// How errors name the handlers: "the actor" or "the KeyState".
-	noun     string
-	states   *stateType[T]
-	alarms   alarmTable[T]
-	logger   *slog.Logger
-	warnings fieldWarnings
+	noun       string
+	states     *stateType[T]
+	alarms     alarmTable[T]
+	activities activityTable[T]
+	logger     *slog.Logger
+	warnings   fieldWarnings
 }
 
 // run decodes the state, calls the handler, and returns what the node must commit. It turns a panic into an error,
@@ -46,23 +46,23 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	if reply, change, err = r.callHandler(ctx, delivery, node, loaded.State); err != nil || change.Delete {
 		return reply, change, err
 	}
-	if change.State, err = r.changedState(delivery, loaded, setsAnyAlarm(change)); err != nil {
+	if change.State, err = r.changedState(delivery, loaded, needsState(change)); err != nil {
 		return nil, nil, fmt.Errorf("the new state of %q %v", delivery.Key, err)
 	}
-	if change.State == nil && delivery.Step.State == nil && setsAnyAlarm(change) {
+	if change.State == nil && delivery.Step.State == nil && needsState(change) {
 		initial := r.states.initial
-		change.State = &initial // the node would drop the alarm of a key that has no stored state
+		change.State = &initial
 	}
 	return reply, change, nil
 }
 
-// callHandler runs the user's handler. The returned change has the step's alarms and deletion, and the caller adds
-// the state.
+// callHandler runs the user's handler. The returned change has the step's alarms, activities and deletion, and the
+// caller adds the state.
 func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, node *AttachedNode, state *T) (reply []byte, _ *pb.StepChange, err error) {
 	step := &Step{
 		Key: delivery.Key, Attempt: int(delivery.Attempt), Node: node, Traceparent: delivery.Traceparent, Tracestate: delivery.Tracestate,
 		Time: startOf(delivery.Step), warnings: r.warnings,
-		declaredAlarms: r.alarms.declared.GetHandlers(), namedTimes: delivery.Step.NamedAlarms.GetTimes(),
+		declaredAlarms: r.alarms.declared.GetHandlers(), namedTimes: delivery.Step.NamedAlarms.GetTimes(), declaredActivities: r.activities.declared,
 	}
 	if r.handlers.OnAlarm == nil {
 		step.lacksOnAlarm = r.noun
@@ -73,6 +73,8 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 		step.AlarmTime = pending.AsTime()
 	}
 	switch {
+	case delivery.Step.ActivityEnd != nil:
+		err = r.activities.handlers[delivery.Step.ActivityEnd.Name].end(state, ctx, step, delivery.Step.ActivityEnd)
 	case isPlainAlarm:
 		err = r.handlers.OnAlarm(ctx, state, step)
 	case delivery.Step.IsAlarm:
@@ -94,11 +96,11 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 
 // changedState returns the JSON to store. It returns nil if the step has not changed the state, and loading the stored
 // state again would give the same value.
-func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T], setsAlarm bool) (*string, error) {
+func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loaded[T], needsState bool) (*string, error) {
 	change, err := loaded.Change()
 	// Migrate or the type's decoder may fill in a value that differs at each load, such as a random id, which must then
 	// be stored. That alone must not create a state, so skip the check for a key that would otherwise stay absent.
-	if stored := delivery.Step.State; err == nil && (stored != nil || change != "" || setsAlarm) {
+	if stored := delivery.Step.State; err == nil && (stored != nil || change != "" || needsState) {
 		if r.states.findVaryingDefaults(&loaded, stored, change != "") {
 			change, err = loaded.Change()
 		}
@@ -111,27 +113,4 @@ func (r *stepRunner[T]) changedState(delivery *pb.Delivery, loaded statejson.Loa
 		return nil, err
 	}
 	return &change, nil
-}
-
-func init() { offline.Prepare, offline.CallerError = prepareOffline, callerError }
-
-func prepareOffline(handlers any) (offline.Run, *pb.StateHandler, error) {
-	var handler *stateHandler
-	var failure *Error
-	if actor, isActor := handlers.(AnyActorHandlers); isActor {
-		handler, failure = actor.prepareActor("ActorHandlers", slog.Default())
-	} else {
-		handler, failure = handlers.(AnyKeyState).prepare("KeyState", slog.Default())
-	}
-	if failure != nil {
-		return nil, nil, failure
-	}
-	return func(ctx context.Context, delivery *pb.Delivery) *pb.DeliveryResult {
-		reply, change, err := handler.run(ctx, delivery, nil)
-		result := handlerResult(delivery, reply, change, usableError(err))
-		if result.Rejection != nil {
-			warnOfJoinedError(slog.Default(), delivery.Key, result.Rejection.Code, err)
-		}
-		return result
-	}, handler.declaration(""), nil
 }

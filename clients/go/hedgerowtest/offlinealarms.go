@@ -90,7 +90,7 @@ func (k *OfflineKey[T]) timeOf(name string) (at time.Time, isSet bool) {
 
 // declarationOf returns nil for an undeclared name.
 func (k *OfflineKey[T]) declarationOf(name string) *pb.NamedAlarmHandler {
-	for _, each := range k.declared.NamedAlarms.GetHandlers() {
+	for _, each := range k.handlers.Declared.NamedAlarms.GetHandlers() {
 		if each.Name == name {
 			return each
 		}
@@ -134,7 +134,7 @@ func (k *OfflineKey[T]) fire(alarm *offlineAlarm) error {
 	if alarm.time.After(k.now) {
 		k.now = alarm.time
 	}
-	timeoutMs := k.declared.AlarmTimeoutMs
+	timeoutMs := k.handlers.Declared.AlarmTimeoutMs
 	if alarm.name != plainAlarm {
 		timeoutMs = k.declarationOf(alarm.name).GetTimeoutMs()
 	}

@@ -33,16 +33,17 @@ const (
 type OfflineKey[T any] struct {
 	t        testing.TB
 	key      string
-	run      offline.Run
+	handlers offline.Handlers
 	codec    *statejson.Codec[T]
 	versions statejson.Versions
-	declared *pb.StateHandler
 
 	mu sync.Mutex
 	// The JSON of the stored state, or nil if the key has none.
 	stored *string
 	// The pending alarms by their names. The alarm without a name is under plainAlarm.
 	alarms map[string]*offlineAlarm
+	// The unfinished activities, oldest first. Only an OfflineActor has any.
+	activities []*offlineActivity
 	// The time of the next step.
 	now time.Time
 	// Whether the test controls the time: it has used SetTime, PassTime or the option Time, or the key belongs to an
@@ -75,7 +76,7 @@ func newOfflineKey[T any](t testing.TB, handlers any, states hedgerow.Actor[T], 
 		k.SetTime(settings.time)
 	}
 	var err error
-	if k.run, k.declared, err = offline.Prepare(handlers); err != nil {
+	if k.handlers, err = offline.Prepare(handlers); err != nil {
 		t.Fatal(err)
 	}
 	if k.codec, err = statejson.New(states.Initial); err != nil {
@@ -129,12 +130,12 @@ func (k *OfflineKey[T]) send(ctx context.Context, data []byte, maxReply int) ([]
 
 // callHandler runs the handler of a message or alarm, and stores nothing. It returns the result with the changes to
 // store, or the error that a message's sender would get.
-func (k *OfflineKey[T]) callHandler(ctx context.Context, timeout time.Duration, delivery *pb.Delivery) (*pb.DeliveryResult, error) {
+func (k *OfflineKey[T]) callHandler(ctx context.Context, timeout time.Duration, delivery *pb.Delivery) (*pb.DeliveryResult, *hedgerow.Error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	delivery.Kind, delivery.Key = pb.DeliveryKind_DELIVERY_KIND_KEY, k.key
 	delivery.Step.TimeMs = proto.Float64(float64(k.now.UnixMilli()))
-	result := k.run(ctx, delivery)
+	result := k.handlers.Run(ctx, delivery)
 	if rejection := result.Rejection; rejection != nil {
 		refusal := hedgerow.Rejection{Code: rejection.Code, Text: rejection.Text}
 		return nil, &hedgerow.Error{Code: hedgerow.ErrRejected, Message: result.GetFailure(), Rejection: refusal}
@@ -142,16 +143,23 @@ func (k *OfflineKey[T]) callHandler(ctx context.Context, timeout time.Duration, 
 	if result.Change == nil {
 		return nil, &hedgerow.Error{Code: hedgerow.ErrHandlerFailed, Message: result.GetFailure()}
 	}
-	return result, nil
+	return result, k.checkActivityCount(delivery.Step, result.Change)
 }
 
-// commit stores a step's change as a node does. firing is the alarm that the step has handled, or nil for a message.
+// commit stores a step's change, and then ends the activities that it has canceled.
 func (k *OfflineKey[T]) commit(change *pb.StepChange, firing *offlineAlarm) {
+	k.store(change, firing)
+	k.endCanceledActivities()
+}
+
+// store stores a step's change as a node does. firing is the alarm that the step has handled, or nil.
+func (k *OfflineKey[T]) store(change *pb.StepChange, firing *offlineAlarm) {
 	k.stored = cmp.Or(change.State, k.stored)
 	if change.Delete {
 		k.stored = nil
 	}
 	k.changeAlarms(change, firing)
+	k.changeActivities(change)
 }
 
 // State returns a copy of the state as the next step would get it, or nil if the key has none. The test fails if the

@@ -1,5 +1,8 @@
 // Activities in TypeScript on real nodes: in workers, in a sidecar's process, and in the library.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { context, propagation, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import { join } from "node:path";
 import { attach, connect } from "../../src/client/node.ts";
 import {
@@ -15,6 +18,7 @@ import {
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { expectCode } from "../kit/errors.ts";
+import { Collector } from "../kit/observe/collector.ts";
 import { STALL_PROOF, start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";
 
@@ -269,4 +273,19 @@ test("a worker gets past a node without activities, and its attempt outlasts the
   await until("done", async () => (await job.state()).results.length > 0);
   expect([(await job.state()).results, runs.length, refused > 0]).toEqual([[false], 1, true]);
   expect(warnings.filter(({ message }) => String(message).includes("activit"))).toEqual([]);
+});
+
+test("with the program's OpenTelemetry SDK an activity continues the trace of its step", async () => {
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+  atEnd(() => [context.disable(), propagation.disable()]);
+  using collector = new Collector();
+  const { url } = await serve(await temporaryFolder(), [...FLAGS, "--workers", "--otlp-endpoint", collector.url]);
+  const Job = jobOf(() => trace.getSpanContext(context.active())?.traceId ?? "no trace");
+  await using worker = await attach(url, { ...QUIET, actors: [Job] });
+  const job = worker.actor(Job, "1");
+  const span = { traceId: "ab".repeat(16), spanId: "cd".repeat(8), traceFlags: 1 };
+  await context.with(trace.setSpanContext(context.active(), span), () => job.start("", 1));
+  await until("done", async () => (await job.state()).results.length > 0);
+  expect((await job.state()).results).toEqual([span.traceId]);
 });

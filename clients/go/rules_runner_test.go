@@ -360,6 +360,10 @@ func (s *ruleSession) call(ctx context.Context, number int, c ruleCall) (any, er
 		return client.RetryAlarm(ctx, c.Key, c.Name)
 	case "retryQueuedCall":
 		return client.RetryQueuedCall(ctx, c.Key, c.ID)
+	case "retryActivity":
+		return client.RetryActivity(ctx, c.Key, c.ID)
+	case "cancelActivity":
+		return client.CancelActivity(ctx, c.Key, c.ID)
 	case "lock":
 		return lock(client.Lock(ctx, c.Name, lease))
 	case "tryLock":
@@ -661,11 +665,10 @@ func (b *scriptedBody) endError() error {
 func actorLines(info hedgerow.ActorInfo) string {
 	text := fmt.Sprintf("%s|%s|%s|%t|%s", info.Key, info.State, info.Owner, info.HasMoreQueuedCalls, strings.Join(info.UnreportedNodes, ","))
 	for _, a := range info.Alarms {
-		year := ""
-		if !a.Time.IsZero() {
-			year = a.Time.Format("2006")
-		}
-		text += fmt.Sprintf("\n%s|%s|%s|%d|%s", a.Name, a.Phase, year, a.Attempts, a.Error)
+		text += fmt.Sprintf("\n%s|%s|%s|%d|%s", a.Name, a.Phase, yearOrEmpty(a.Time), a.Attempts, a.Error)
+	}
+	for _, a := range info.Activities {
+		text += fmt.Sprintf("\n%s|%s|%s|%d|%s|%d|%s|%t|%s", a.ID, a.Name, a.Phase, a.StartedAt.Year(), yearOrEmpty(a.Time), a.Attempts, a.Error, a.IsCanceled, a.Worker)
 	}
 	for _, c := range info.QueuedCalls {
 		text += fmt.Sprintf("\n%s|%s|%s|%d|%d|%s", c.ID, c.Message, c.Phase, c.QueuedAt.Year(), c.Attempts, c.Error)
@@ -674,4 +677,11 @@ func actorLines(info hedgerow.ActorInfo) string {
 		text += fmt.Sprintf("\n%s|%s|%s|%s|%v|%d|%t", s.Kind, s.Name, s.Stage, s.Worker, s.Age.Seconds(), s.WaitingCalls, s.IsAbandoned)
 	}
 	return text
+}
+
+func yearOrEmpty(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return at.Format("2006")
 }

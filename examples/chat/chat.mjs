@@ -80,7 +80,8 @@ export const Chat = actor({
     save: { run: ({ id, key }, message) => backend.saveMessage(id, key, message) },
     charge: {
       input: Integer,
-      run: ({ id, key, node }, words) => node.actor(Tenant, key.split("/")[1]).with({ id, idTtl: "30d" }).charge(words),
+      run: ({ id, key, node }, words) =>
+        node.actor(Tenant, key.split("/")[1]).with({ id, idTtl: "30d" }).charge(words),
     },
   },
 });

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { offlineActor } from "hedgerow-client/testing";
 import { Chat } from "./chat.mjs";
 
-const inputsOf = (chat, name) => chat.activities.filter((each) => each.name === name).map(({ input }) => input);
+const inputsOf = (chat, name) =>
+  chat.activities.filter((each) => each.name === name).map(({ input }) => input);
 
 test("a tool runs only after its approval", async () => {
   const chat = offlineActor(Chat);

@@ -275,10 +275,14 @@ export type Call = { readonly timeoutMs?: number } &
     | { readonly call: "runSchedule" | "pauseSchedule"; readonly name: string }
     /** Returns "HAD_STATE ALARMS IDS", such as "true 2 3". */
     | { readonly call: "eraseActor"; readonly key: string }
-    /** Returns a line for the actor, and for each alarm, queued call and step. A time is its year, and an age in seconds. */
+    /** Returns a line for the actor, and for each alarm, activity, queued call and step. A time is its year, and an age in seconds. */
     | { readonly call: "inspectActor"; readonly key: string }
     | { readonly call: "retryAlarm"; readonly key: string; readonly name: string }
-    | { readonly call: "retryQueuedCall"; readonly key: string; readonly id: string }
+    | {
+        readonly call: "retryQueuedCall" | "retryActivity" | "cancelActivity";
+        readonly key: string;
+        readonly id: string;
+      }
     /** Declares a yearly schedule in the background. Its job follows `script`, and by default returns at once. */
     | {
         readonly call: "schedule";

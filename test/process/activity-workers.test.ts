@@ -4,7 +4,7 @@ import { context, propagation, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import { join } from "node:path";
-import { attach, connect } from "../../src/client/node.ts";
+import { attach, connect, createClient } from "../../src/client/node.ts";
 import {
   type Activity,
   type ActivityFailure,
@@ -280,12 +280,22 @@ test("with the program's OpenTelemetry SDK an activity continues the trace of it
   propagation.setGlobalPropagator(new W3CTraceContextPropagator());
   atEnd(() => [context.disable(), propagation.disable()]);
   using collector = new Collector();
-  const { url } = await serve(await temporaryFolder(), [...FLAGS, "--workers", "--otlp-endpoint", collector.url]);
+  const { url } = await serve(await temporaryFolder(), [
+    ...FLAGS,
+    "--workers",
+    "--otlp-endpoint",
+    collector.url,
+  ]);
   const Job = jobOf(() => trace.getSpanContext(context.active())?.traceId ?? "no trace");
   await using worker = await attach(url, { ...QUIET, actors: [Job] });
+  const traceId = "ab".repeat(16);
+  const headers = { traceparent: `00-${traceId}-${"cd".repeat(8)}-01` };
+  const data = Buffer.from('{"method":"start","args":["",1]}');
+  await createClient({ addresses: [url] }).sendToOwner(
+    { key: "jobs/1", data },
+    { headers, timeoutMs: 60_000 },
+  );
   const job = worker.actor(Job, "1");
-  const span = { traceId: "ab".repeat(16), spanId: "cd".repeat(8), traceFlags: 1 };
-  await context.with(trace.setSpanContext(context.active(), span), () => job.start("", 1));
   await until("done", async () => (await job.state()).results.length > 0);
-  expect((await job.state()).results).toEqual([span.traceId]);
+  expect((await job.state()).results).toEqual([traceId]);
 });

@@ -16075,6 +16075,7 @@ class ActivityWorker {
     this.#phase = "closing";
     const reason = new HedgerowError("stopped", "the process is stopping");
     const grace = new AbortController;
+    const graceEndsAt = clock.now() + this.#graceMs;
     waits?.spareJob(grace.signal);
     this.#interruption.abort(reason);
     const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
@@ -16088,7 +16089,7 @@ class ActivityWorker {
     await withdrawn;
     this.#phase = "closed";
     this.#interruption.abort(reason);
-    await this.#outcomes.close(FLUSH_MS);
+    await this.#outcomes.close(Math.max(0, graceEndsAt - clock.now()) + FLUSH_MS);
   }
   async #poll() {
     const {

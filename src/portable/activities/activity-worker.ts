@@ -42,7 +42,7 @@ const FAILED_FOR_MS = 60_000;
 const MIN_IDLE_MS = 20;
 /** Milliseconds that a close waits for the nodes to take back the attempts of its aborted call. */
 const WITHDRAW_MS = 500;
-/** Milliseconds that a close waits for the nodes to store the last outcomes. */
+/** Milliseconds that a close waits for the nodes to store the last outcomes, beyond the rest of its grace. */
 const FLUSH_MS = 2_000;
 /** A process's name has at most 256 bytes. */
 const MAX_PROCESS_CHARACTERS = 80;
@@ -136,6 +136,7 @@ export class ActivityWorker {
     this.#phase = "closing";
     const reason = new HedgerowError("stopped", "the process is stopping");
     const grace = new AbortController();
+    const graceEndsAt = clock.now() + this.#graceMs;
     waits?.spareJob(grace.signal);
     this.#interruption.abort(reason);
     const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
@@ -147,7 +148,7 @@ export class ActivityWorker {
     await withdrawn;
     this.#phase = "closed";
     this.#interruption.abort(reason);
-    await this.#outcomes.close(FLUSH_MS);
+    await this.#outcomes.close(Math.max(0, graceEndsAt - clock.now()) + FLUSH_MS);
   }
 
   async #poll(): Promise<void> {

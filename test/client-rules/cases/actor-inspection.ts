@@ -1,4 +1,4 @@
-// The calls that show an actor, and retry its alarms and queued calls.
+// The calls that show an actor, and change its alarms, activities and queued calls.
 import type { Case, Step } from "../case.ts";
 
 const KEY = "subs/1";
@@ -29,6 +29,20 @@ const ACTOR = {
       running: { kind: "alarm" },
     },
   ],
+  activities: [
+    {
+      id: "x",
+      name: "reply",
+      phase: "running",
+      startTime: TIME,
+      time: TIME,
+      attempts: 2,
+      error: "down",
+      isCanceled: true,
+      worker: "pod/7",
+    },
+    { id: "y", name: "mail", phase: "failed", startTime: TIME },
+  ],
   running: [{ ...STEP, worker: "pod/7", waitingCalls: 2, isAbandoned: true }],
   unreported: [{ address: "10.0.0.2:8080", cause: "silent" }],
 };
@@ -51,11 +65,27 @@ const RETRIES = [
     request: { request: "RetryQueuedCalls", with: { key: KEY, id: "a" } },
     retried: { retried: 1 },
   },
+  {
+    call: { call: "retryActivity", key: KEY, id: "x" },
+    request: {
+      request: "ChangeActivity",
+      with: { key: KEY, id: "x", action: "ACTIVITY_ACTION_RETRY" },
+    },
+    retried: { changed: true },
+  },
+  {
+    call: { call: "cancelActivity", key: KEY, id: "x" },
+    request: {
+      request: "ChangeActivity",
+      with: { key: KEY, id: "x", action: "ACTIVITY_ACTION_CANCEL" },
+    },
+    retried: { changed: true },
+  },
 ] as const;
 
 export const ACTOR_INSPECTION: readonly Case[] = [
   {
-    name: "an inspection joins the actor's alarms, queued calls and steps, and is retried like a read",
+    name: "an inspection joins the actor's alarms, activities, queued calls and steps, and is retried like a read",
     steps: [
       INSPECT,
       { request: "GetActor", with: { key: KEY }, respond: "connection breaks" },
@@ -73,6 +103,8 @@ export const ACTOR_INSPECTION: readonly Case[] = [
           "again|retrying|2030|2|down",
           "stopped|failed||3|crash",
           "now|running|2030|11|",
+          "x|reply|running|2030|2030|2|down|true|pod/7",
+          "y|mail|failed|2030||0||false|",
           "a|1|running|2030|1|down",
           "b|2|waiting|2030|0|",
           "queued_call|pay|handler|pod/7|3|2|true",
@@ -91,7 +123,7 @@ export const ACTOR_INSPECTION: readonly Case[] = [
   },
   ...RETRIES.flatMap(({ call, request, retried }): Case[] => [
     {
-      name: `${call.call} says whether it has retried anything`,
+      name: `${call.call} says whether it has changed anything`,
       steps: [
         call,
         { ...request, respond: { message: retried } },

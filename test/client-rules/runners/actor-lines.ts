@@ -5,6 +5,17 @@ export function actorLines(info: ActorInfo): string {
   return [
     [info.key, info.state, info.owner, info.hasMoreQueuedCalls, info.unreportedNodes.join()],
     ...info.alarms.map((a) => [a.name, a.phase, a.time?.getUTCFullYear(), a.attempts, a.error]),
+    ...info.activities.map((a) => [
+      a.id,
+      a.name,
+      a.phase,
+      a.startedAt.getUTCFullYear(),
+      a.time?.getUTCFullYear(),
+      a.attempts,
+      a.error,
+      a.isCanceled,
+      a.worker,
+    ]),
     ...info.queuedCalls.map((c) => [
       c.id,
       c.message,

@@ -240,6 +240,10 @@ class Session:
                 return await result_of(cluster.retry_alarm(key, name, timeout=timeout))
             case "retryQueuedCall":
                 return await result_of(cluster.retry_queued_call(key, call.id, timeout=timeout))
+            case "retryActivity":
+                return await result_of(cluster.retry_activity(key, call.id, timeout=timeout))
+            case "cancelActivity":
+                return await result_of(cluster.cancel_activity(key, call.id, timeout=timeout))
             case "pauseSchedule":
                 await result_of(cluster.pause_schedule(name, timeout=timeout))
             case "release":
@@ -432,6 +436,20 @@ def actor_lines(info: hedgerow.ActorInfo) -> str:
     lines: list[list[object]] = [
         [info.key, info.state, info.owner, info.has_more_queued_calls, ",".join(info.unreported_nodes)],
         *([a.name, a.phase, a.time and a.time.year, a.attempts, a.error] for a in info.alarms),
+        *(
+            [
+                a.id,
+                a.name,
+                a.phase,
+                a.started_at.year,
+                a.time and a.time.year,
+                a.attempts,
+                a.error,
+                a.is_canceled,
+                a.worker,
+            ]
+            for a in info.activities
+        ),
         *([c.id, c.message, c.phase, c.queued_at.year, c.attempts, c.error] for c in info.queued_calls),
         *([s.kind, s.name, s.stage, s.worker, s.age.seconds, s.waiting_calls, s.is_abandoned] for s in info.running),
     ]

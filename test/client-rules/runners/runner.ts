@@ -219,7 +219,9 @@ class Session {
       case "retryAlarm":
         return await cluster.retryAlarm(key, name, limits);
       case "retryQueuedCall":
-        return await cluster.retryQueuedCall(key, id ?? "", limits);
+      case "retryActivity":
+      case "cancelActivity":
+        return await cluster[call](key, id ?? "", limits);
       case "lock":
         return this.#hold(name, await cluster.lock(name, { leaseMs }).acquire(limits)).token;
       case "tryLock":

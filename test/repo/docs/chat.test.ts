@@ -32,7 +32,8 @@ describeWithPostgres("the chat", () => {
     for (const file of await readdir(EXAMPLE))
       await Bun.write(join(folder, file), (await read(file)).replace("http://127.0.0.1:9090", url));
     await symlink(join(ROOT, "node_modules"), join(folder, "node_modules"));
-    const run = (file: string) => startProcess([file], folder, { DATABASE_URL: database.url }, ["node"]);
+    const run = (file: string) =>
+      startProcess([file], folder, { DATABASE_URL: database.url }, ["node"]);
     const [worker, talk] = [run("main.mjs"), run("talk.mjs")];
     await using cluster = connect(url, { timeoutMs: 60_000 });
     const type = async (line: string, output?: RegExp) => {

@@ -351,6 +351,18 @@ test("a close withdraws the open call, keeps the results of its grace, and then 
   expect([outcomes().slice(2), isClosed]).toEqual([["interrupted", "interrupted"], true]);
 });
 
+test("a close retries an outcome for its whole grace, which outlasts a failover", async () => {
+  const { worker, give, pass, nodes, outcomes } = workerOf({ run: () => 1 });
+  nodes.finishError = () => new HedgerowError("no_leader", "down");
+  await give();
+  const closed = worker.close();
+  await pass(15_000);
+  nodes.finishError = () => null;
+  await pass(1_000);
+  await closed;
+  expect(outcomes()).toEqual([["result", "1"]]);
+});
+
 test("a close in an outage ends in time, warns of the lost outcomes, and leaves no timer", async () => {
   const { worker, give, pass, nodes, clock, warnings } = workerOf({ run: () => 1 }, 0);
   nodes.finishError = () => new HedgerowError("unavailable", "down");

@@ -195,6 +195,7 @@ const SOURCE_RULES: readonly ChangeRule[] = [
     "process/spill-handles",
     "interop/spill-trial",
   ),
+  { paths: ["src/{actors,portable}/activities/**"], tests: ["simulation/slow/activit*"] },
   inSource(
     "actors",
     "simulation/slow/{ledgers,states,troubled-alarms}",

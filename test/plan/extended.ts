@@ -194,7 +194,7 @@ const GATE: Readonly<Record<string, Part>> = {
         "simulation",
         "slow/burst",
         "slow/{cluster,attach,cuts,erasure,feeds,ledgers,moves,postgres,schedules,states,topics,troubled-alarms}",
-        "slow/{worker-cuts,workers}",
+        "slow/{activities,activity-controls,activity-cuts,worker-cuts,workers}",
         "late-requests",
         "pool",
       ),

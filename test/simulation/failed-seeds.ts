@@ -3,6 +3,7 @@
 
 /** By simulation. */
 export const FAILED_SEEDS = {
+  activities: [],
   attach: [],
   bursts: [],
   cluster: [354869070, 354869098, 354869109],

@@ -28,6 +28,12 @@ export interface LinkFaults {
 
 export const NO_LINK_FAULTS: LinkFaults = { minDelayMs: 0.05, maxDelayMs: 1, loss: 0 };
 
+/** The part of a link that faults change. */
+export type FaultyLink = Pick<
+  NodeLink,
+  "requests" | "responses" | "onRenewing" | "stallStreams" | "breakStream"
+>;
+
 type StreamItem = wire.WatchAttachmentResponse | HedgerowError | "end";
 
 /** Carries the calls of one process to its node or balancer. Calls overtake each other; the responses of a stream do not. */

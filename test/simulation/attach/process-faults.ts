@@ -1,8 +1,9 @@
 import { isUp, type SimulatedCluster } from "../world/cluster.ts";
 import { usualLength } from "../world/faults.ts";
+import type { Machine } from "../world/machine.ts";
 import type { Prng } from "../world/prng.ts";
 import type { Tempo } from "../world/tempo.ts";
-import { type LinkFaults, NO_LINK_FAULTS } from "./node-link.ts";
+import { type FaultyLink, type LinkFaults, NO_LINK_FAULTS } from "./node-link.ts";
 import type { ServiceProcess } from "./service-process.ts";
 import type { Services } from "./services.ts";
 
@@ -13,7 +14,7 @@ const MAX_PROCESSES_OF_A_NODE = 3;
 export interface AnyTarget {
   readonly cluster: SimulatedCluster;
   readonly prng: Prng;
-  readonly victim: Pick<ServiceProcess, "link" | "machine">;
+  readonly victim: { readonly link: FaultyLink; readonly machine: Machine };
   /** Milliseconds until the fault ends. */
   readonly lastsMs: number;
 }

@@ -7,6 +7,7 @@ import {
   HedgerowService,
   type WatchAttachmentRequest,
 } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { activityWorkerRoutes } from "../../../src/http/api/activity-workers.ts";
 import { attachmentRoutes, watchAttachment } from "../../../src/http/api/attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "../../../src/http/api/claims.ts";
 import { renewClaimsHandler } from "../../../src/http/api/renew-claims.ts";
@@ -20,7 +21,7 @@ import type { SimulatedNode } from "../world/cluster.ts";
 
 const { method } = HedgerowService;
 
-/** One process's real handlers for locks, permits, attempts and attachments. Only the HTTP server is missing. */
+/** One process's real handlers for locks, permits, attempts, attachments and activities. Only the HTTP server is missing. */
 export class NodeApi {
   readonly #routes: ReadonlyMap<DescMethod, PeerRoute>;
   readonly #deadlines: Deadlines;
@@ -32,6 +33,7 @@ export class NodeApi {
       ...claimRoutes(address, core),
       ...scheduleRoutes(core.schedules, core.waits, () => ""),
       ...attachmentRoutes({} as HedgerowNode, core),
+      ...activityWorkerRoutes(core),
       // Before it asks for a permit, a client checks that the node reports settings, which the oldest release does not.
       serve(method.status, async () => ({ node: address, settings: {} })),
     ];

@@ -1,6 +1,6 @@
 // Each fault of a worker or a node at each point of a step's way, from the owner through the home to the worker and back. The
 // short form gives each fault one point in each test.
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { setDefaultTimeout, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
 import { LEASE_MS } from "../scenarios/world.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -8,11 +8,11 @@ import * as brokenInbox from "../workers/broken-inbox-rules.ts";
 import * as broken from "../workers/broken-rules.ts";
 import { cutFaultsOf } from "../workers/cut-faults.ts";
 import type { CutLayout, CutStep } from "../workers/cut-story.ts";
-import { listWorkerCuts, type WorkerCut } from "../workers/run-cuts.ts";
+import { expectCleanCuts, expectCutFinds, type WorkerCut } from "../workers/cut-cases.ts";
+import { listWorkerCuts } from "../workers/run-cuts.ts";
 
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-const SHOWN_CASES = 10;
 const APART: CutLayout = { name: "the leader forwards", forwarder: 0, owner: 1, home: 2 };
 const TOGETHER: CutLayout = {
   name: "the leader is owner and home",
@@ -53,16 +53,7 @@ for (const [layout, name] of LONG ? LONG_FORM : SHORT_FORM) {
     const cases = cutsOf(layout, name).flatMap((ofFault, index) =>
       LONG ? ofFault : (ofFault.at(-1 - (index % ofFault.length)) as WorkerCut),
     );
-    console.log(`${name}, where ${layout.name}: ${cases.length} cases`);
-    const failed = cases
-      .map((each) => ({ ...each, violations: each.run().violations }))
-      .filter(({ violations }) => violations.length > 0);
-    if (failed[0] === undefined) return;
-    const shown = failed
-      .slice(0, SHOWN_CASES)
-      .map((each) => `${each.name}: ${each.violations.join("; ")}`);
-    const summary = `${failed.length} cases have failed. The trace above is that of the first.`;
-    throw new Error([...failed[0].run(true).lines, summary, ...shown].join("\n"));
+    expectCleanCuts(`${name}, where ${layout.name}`, cases);
   });
 }
 
@@ -118,10 +109,3 @@ test.each([
     expectCutFinds(cutsOf(APART, step, faultText), breakRule, expected);
   },
 );
-
-function expectCutFinds(cuts: WorkerCut[][], breakRule: () => Disposable, expected: RegExp): void {
-  using _broken = breakRule();
-  const cases = cuts.flat().toReversed();
-  const isFound = cases.some(({ run }) => run().violations.some((each) => expected.test(each)));
-  expect(isFound).toBe(true);
-}

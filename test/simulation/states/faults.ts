@@ -63,6 +63,7 @@ export const OWNER_FAULT_KINDS: readonly string[] = Object.keys(FAULTS);
 export function injectOwnerFaults(
   cluster: SimulatedCluster,
   untilMs: number,
+  keys: readonly string[] = KEYS,
 ): ReadonlyMap<string, number> {
   const { scheduler, trace, nodes } = cluster;
   const { leaseMs } = cluster.options;
@@ -70,7 +71,7 @@ export function injectOwnerFaults(
   const counts = new Map<string, number>();
   const next = () => {
     if (scheduler.now >= untilMs) return;
-    const key = prng.pick(KEYS);
+    const key = prng.pick(keys);
     const victim = nodes.find((node) => isUp(node) && node.core.owners.messages.owned(key));
     if (victim !== undefined) {
       const [name, begin] = prng.pick(Object.entries(FAULTS));

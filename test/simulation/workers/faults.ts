@@ -1,14 +1,24 @@
 import { type AnyTarget, type Fault, LINK_FAULTS, PAUSES } from "../attach/process-faults.ts";
+import type { SimulatedCluster } from "../world/cluster.ts";
 import { usualLength } from "../world/faults.ts";
 import type { Tempo } from "../world/tempo.ts";
 import type { SimulatedWorker } from "./simulated-worker.ts";
-import type { WorkerFleet } from "./worker-fleet.ts";
 
 const MAX_WORKERS = 6;
 
+type Victim = AnyTarget["victim"] & Pick<SimulatedWorker, "name" | "crash" | "close">;
+
+/** The workers of one service. */
+export interface Fleet {
+  readonly cluster: SimulatedCluster;
+  /** Those that live, and have not begun to close. */
+  readonly running: readonly Victim[];
+  start(): unknown;
+}
+
 interface Target extends AnyTarget {
-  readonly fleet: WorkerFleet;
-  readonly victim: SimulatedWorker;
+  readonly fleet: Fleet;
+  readonly victim: Victim;
 }
 
 const FAULTS: Readonly<Record<string, Fault<Target>>> = {
@@ -38,7 +48,7 @@ export const WORKER_FAULT_KINDS: readonly string[] = Object.keys(FAULTS);
 
 /** Injects faults of workers and of their links to the balancer. All end by `untilMs`. Counts them by kind. */
 export function injectWorkerFaults(
-  fleet: WorkerFleet,
+  fleet: Fleet,
   untilMs: number,
   tempo: Tempo,
 ): ReadonlyMap<string, number> {
@@ -46,7 +56,7 @@ export function injectWorkerFaults(
   const { scheduler, trace, options } = cluster;
   const prng = cluster.prng.fork();
   const counts = new Map<string, number>();
-  const inject = (victim: SimulatedWorker) => {
+  const inject = (victim: Victim) => {
     const [name, begin] = prng.pick(Object.entries(FAULTS));
     const lastsMs = Math.min(usualLength(prng) * options.leaseMs, untilMs - scheduler.now);
     const end = begin({ cluster, fleet, prng, victim, lastsMs });

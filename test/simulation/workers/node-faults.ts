@@ -1,6 +1,6 @@
 import type { SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
 import { NO_STORE_FAULTS } from "../world/store.ts";
-import type { WorkerFleet } from "./worker-fleet.ts";
+import type { Fleet } from "./faults.ts";
 
 /** Starts a fault of one node, and returns the function that ends it. */
 export type NodeFault = (cluster: SimulatedCluster, victim: SimulatedNode) => () => void;
@@ -53,7 +53,7 @@ export const NODE_FAULTS = {
  * Injects faults of nodes, with a recovery after each. A new worker replaces an old one at each fault, so many keys get
  * another worker too. Counts the faults by kind.
  */
-export function injectSingleFaults(fleet: WorkerFleet, untilMs: number): Map<string, number> {
+export function injectSingleFaults(fleet: Fleet, untilMs: number): Map<string, number> {
   const { cluster } = fleet;
   const { scheduler, trace, nodes, options } = cluster;
   const prng = cluster.prng.fork();

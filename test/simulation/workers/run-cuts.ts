@@ -1,5 +1,6 @@
 import type { Game } from "../scenarios/step-story.ts";
 import { LEASE_MS } from "../scenarios/world.ts";
+import type { WorkerCut } from "./cut-cases.ts";
 import { type CutFault, FAULT_MS } from "./cut-faults.ts";
 import { type CutLayout, type CutStep, WorkerCutStory } from "./cut-story.ts";
 import { LeftoverChecker } from "./leftover-checker.ts";
@@ -25,13 +26,6 @@ const VIOLATIONS_OF = {
 interface Cut {
   readonly fault: CutFault;
   readonly point: number;
-}
-
-export interface WorkerCut {
-  /** Names the point and the fault. */
-  readonly name: string;
-  /** Returns the violations, and with `keepLines` all events. */
-  run(keepLines?: boolean): { violations: readonly string[]; lines: readonly string[] };
 }
 
 /**

@@ -61,6 +61,8 @@ export interface ClusterOptions {
   readonly workersClock?: ((clock: Clock, node: Core) => Clock) | undefined;
   /** Additional configuration of a node. */
   readonly configure?: (address: string) => Partial<NodeConfig>;
+  /** Returns the handlers of the program in a node's new process. */
+  readonly handlersOf?: (address: string, machine: Machine) => Partial<NodeConfig>;
 }
 
 /** A cluster in one process. The nodes run their real code on simulated clocks, a simulated network and database. */
@@ -205,7 +207,7 @@ export class SimulatedCluster {
     );
     this.#storeLinks.set(address, link);
     const incarnation = Math.floor(machine.wallMicros() / 1e3);
-    const core = new Core(this.#config(address, incarnation), {
+    const core = new Core(this.#config(address, machine, incarnation), {
       runtime: { clock: clock(machine), random: this.prng.fork() },
       store: this.options.stored === false ? null : link.store(),
       peers: this.network.peersOf(address, machine),
@@ -234,7 +236,7 @@ export class SimulatedCluster {
     return attach?.(address) ? (node, runtime) => new AttachServer(node, runtime) : undefined;
   }
 
-  #config(address: string, incarnation: number): NodeConfig {
+  #config(address: string, machine: Machine, incarnation: number): NodeConfig {
     return {
       name: address,
       address,
@@ -258,6 +260,7 @@ export class SimulatedCluster {
       onFatal: undefined,
       protections: this.options.protections ?? true,
       ...this.options.configure?.(address),
+      ...this.options.handlersOf?.(address, machine),
     };
   }
 }

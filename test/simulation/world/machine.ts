@@ -24,6 +24,10 @@ export class Machine implements Clock {
   /** Called at the end of the process. */
   readonly onKilled = new Set<() => void>();
 
+  /** Called when a pause begins. Its result is called at the pause's end. */
+  onPaused: (() => () => void) | null = null;
+  #onResumed: (() => void) | undefined;
+
   /** `rate`: milliseconds of its clock per simulated millisecond. `wallOffMs`: error of its wall clock. */
   constructor(
     private readonly scheduler: Scheduler,
@@ -74,12 +78,14 @@ export class Machine implements Clock {
   }
 
   pause(): void {
+    if (!this.#paused) this.#onResumed = this.onPaused?.();
     this.#paused = true;
   }
 
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
+    this.#onResumed?.();
     for (const run of [...this.#arrivals.splice(0), ...this.#dueTimers.splice(0)]) {
       this.scheduler.after(0, () => {
         if (this.alive) run();

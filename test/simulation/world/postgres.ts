@@ -16,8 +16,8 @@ import type { SimulatedCluster } from "./cluster.ts";
 
 /** A lock's row in PostgreSQL. `heartbeat` counts the renewals; 0 is a released lock. */
 interface PostgresColumns extends LockColumns {
-  /** The server's timeline when the lock was acquired. */
-  readonly timeline: number;
+  /** The server's timeline when the lock was acquired. A shard's row has none, so no simulation with shards promotes. */
+  readonly timeline?: number;
 }
 
 /** The lock table with PostgreSQL's rules: the database's clock gives no heartbeat an age, and a promotion ends all claims. */
@@ -36,7 +36,9 @@ export class PostgresLocks extends LockTable {
   /** Returns null also for a claim of an earlier timeline. */
   override token(name: string): number | null {
     const row = this.#row(name);
-    return row?.timeline === this.timeline ? row.token : null;
+    return row !== undefined && (row.timeline ?? this.timeline) === this.timeline
+      ? row.token
+      : null;
   }
 
   /** Returns age 0 for a held lock: each node measures the age by its own clock. */

@@ -449,6 +449,21 @@ type MethodExamples = {
   eraseActor: Methods["eraseActor"];
   /**
    * @example
+   * for (const { prefix, name, failed } of (await client.countActivities({})).names) console.log(prefix, name, failed);
+   */
+  countActivities: Methods["countActivities"];
+  /**
+   * @example
+   * const { activities, next } = await client.listActivities({ prefix: "games/", phases: ["failed"] });
+   */
+  listActivities: Methods["listActivities"];
+  /**
+   * @example
+   * const { retried, next } = await client.retryActivities({ prefix: "games/" });
+   */
+  retryActivities: Methods["retryActivities"];
+  /**
+   * @example
    * const schedules = [{ name: "report", cron: "@every 1s" }];
    * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
    */

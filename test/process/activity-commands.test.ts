@@ -115,9 +115,16 @@ test("while done throws, a cancellation is too late, and a retry runs only done"
     stdout: expect.stringContaining("has a result already"),
   });
   await orders.begin("2", "book");
-  expect((await orders.json("actor show orders/2")).activities).toMatchObject([
-    { phase: "ending", outcome: "result", error: expect.stringContaining("the ledger is closed") },
-  ]);
+  const [retrying] = await until("the failed step is listed", async () => {
+    const { activities } = await orders.json("activities --retrying");
+    return activities.length > 0 ? activities : null;
+  });
+  expect(retrying).toMatchObject({
+    key: "orders/2",
+    phase: "ending",
+    outcome: "result",
+    error: expect.stringContaining("the ledger is closed"),
+  });
   orders.repair();
   const { stdout } = await orders.run(`actor retry-activity orders/1 ${stuck}`);
   expect(stdout).toContain("keeps its outcome, and its `done` is due again");

@@ -165,6 +165,8 @@ export function failureOf(activity: StoredActivity): FailedActivity | undefined 
 }
 
 export const INVALID_ACTIVITY = "the stored activity is invalid";
+export const MISSING_INPUT =
+  "the row of its input is missing: import that row and retry it, or discard it";
 const OUTCOME_KINDS: readonly unknown[] = [
   "result",
   "canceled",

@@ -24,8 +24,8 @@ const FAILURE_ADVICE: Readonly<Record<FailureCause, string>> = {
     "its attempts kept killing their processes, so it has stopped: repair the handler or raise the memory limit before a retry, or cancel it",
   unhandled:
     "it was rejected or has had its last attempt, and declares no `failed`: retry it after the repair, or cancel it",
-  step: "its `done` or `failed` keeps failing: repair that step and retry, which runs only the step; a discard drops the stored outcome",
-  invalid: "its stored value is damaged: discard it",
+  step: "its `done` or `failed` keeps failing, or no process declares the activity: repair the code and retry, which runs only the step; a discard drops the stored outcome",
+  invalid: "its stored rows are damaged or incomplete: import them again, or discard it",
 };
 
 export function activityCount(count: number): string {

@@ -41,7 +41,10 @@ export default command({
       },
       ...NAME_FLAG,
       running: { ...values.SWITCH, help: "list the activities that have a running attempt" },
-      retrying: { ...values.SWITCH, help: "list the activities that wait for a further attempt" },
+      retrying: {
+        ...values.SWITCH,
+        help: "list the activities that wait for a further attempt, also of their last step",
+      },
       late: {
         ...values.SWITCH,
         help: "list the activities whose attempt or last step has been due for over 10s",

@@ -1,8 +1,11 @@
 // An operator's calls on stored activities. No process declares them, so only these calls change their rows.
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import type { Activities } from "../../../src/actors/activities/activities.ts";
+import { ActivityEnder } from "../../../src/actors/activities/activity-ender.ts";
 import { withMarker } from "../../../src/actors/activities/activity-marker.ts";
 import type { ActivityAdmin } from "../../../src/actors/activities/admin/activity-admin.ts";
 import { ActivityReader } from "../../../src/actors/activities/admin/activity-reader.ts";
+import { afterAttempt, begunActivity } from "../../../src/actors/activities/attempt-rules.ts";
 import {
   activityRowOf,
   formatActivity,
@@ -138,6 +141,35 @@ test("a retry, a cancellation and a discard each change one activity", () => {
     story.change("games/1", 0, UNSPECIFIED),
   ].map((each) => each.catch((error: unknown) => error)))
     expect(story.value(change)).toMatchObject({ code: "invalid_argument" });
+});
+
+test("an activity that is discarded while its key has no owner leaves the leader's counts", () => {
+  const story = new AdminStory();
+  story.insertActor("games/1", [{ at: 5 }]);
+  const { core } = story.leader;
+  const counts = () => core.activities?.leaderCounts().names[0];
+  story.value((core.activities as Activities).count({})); // starts the dispatcher
+  story.until("the leader counts it", 120_000, () => counts()?.late === 1);
+  using _ = spyOn(ActivityEnder.prototype, "serve").mockResolvedValue(false);
+  story.value(story.change("games/1", 0, ActivityAction.DISCARD));
+  story.pass(15_000);
+  expect(counts()).toMatchObject({ waiting: 0, ending: 0, late: 0, lateEnding: 0 });
+});
+
+test("the cause of an activity that its crashes have stopped is crashes", () => {
+  const story = new AdminStory();
+  const policy = { firstPauseMs: 1, longestPauseMs: 1 };
+  const attempt = { token: "1", worker: "w", process: "p", sequence: 1, since: 5, policy };
+  let activity: StoredActivity = { name: "charge", life: LIFE, startedAt: 1, input: "1", at: 5 };
+  while (activity.at !== undefined)
+    activity = afterAttempt(
+      begunActivity(activity, attempt),
+      "1",
+      { kind: "crashed" },
+      { now: 5, random: 0 },
+    );
+  story.insertActor("games/1", [activity]);
+  expect(story.ofActor("games/1")).toMatchObject([{ phase: "failed", cause: "crashes" }]);
 });
 
 test("of two retries at once only one changes the activity", () => {

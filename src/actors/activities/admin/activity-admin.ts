@@ -16,6 +16,7 @@ import { truncate } from "../../../runtime/truncate.ts";
 import { findStatePrefix, noActorError } from "../../admin/actor-key.ts";
 import { wallMsOf } from "../../admin/alarm-edits.ts";
 import { maybeChangedActivityError, mayHaveWritten } from "../../admin/unknown-outcomes.ts";
+import { failuresOf } from "../../alarms/stored-alarm.ts";
 import { ActivityRows, type ChangedActivity } from "../activity-rows.ts";
 import {
   type ActivityName,
@@ -125,7 +126,12 @@ export class ActivityAdmin {
     const isSelected = (row: ListedActivity) => {
       if (phases.size === 0) return true;
       const { phase, isLate } = statusOf(row);
-      return phases.has(phase) || (isLate && phases.has("late"));
+      const retriesStep = phase === "ending" && failuresOf(row.activity.ending ?? {}) > 0;
+      return (
+        phases.has(phase) ||
+        (isLate && phases.has("late")) ||
+        (retriesStep && phases.has("retrying"))
+      );
     };
     const limit = query.limit || PAGE_LIMIT.default;
     const { rows, next } = await this.#firstMatches(query, limit, isSelected, operation);

@@ -11,6 +11,7 @@ import {
   type ActivityName,
   INVALID_ACTIVITY,
   isHeld,
+  MISSING_INPUT,
   phaseOf,
   type StoredActivity,
 } from "../stored-activity.ts";
@@ -52,7 +53,7 @@ export function activityStatusOf(
 function failureCauseOf({ outcome, at, unended, blamed, error }: StoredActivity): FailureCause {
   if (outcome !== undefined) return "step";
   if (at !== undefined) return "attempts";
-  if (error === INVALID_ACTIVITY) return "invalid";
+  if (error === INVALID_ACTIVITY || error === MISSING_INPUT) return "invalid";
   return unended || blamed ? "crashes" : "unhandled";
 }
 

@@ -160,7 +160,8 @@ export class ActivityTable {
     const now = this.options.clock.now();
     const byQueue = new Map(this.#queues.values().map((queue) => [queue, noCountsOf(queue)]));
     for (const activities of this.#byKey.values()) {
-      for (const { queue, phase, list, dueAt } of activities.values()) {
+      for (const { queue, phase, list, dueAt, isDiscarded } of activities.values()) {
+        if (isDiscarded) continue;
         const counts = byQueue.get(queue) as NameCounts;
         counts[phase]++;
         if (list === null) continue;
@@ -197,6 +198,7 @@ export class ActivityTable {
       list,
       running,
       isCanceled: canceled,
+      isDiscarded: activity.outcome?.kind === "discarded",
       hasInputRow: activity.input === undefined,
       quietMs: blamed > 0 ? Math.min(QUIET_MS.blamed, 4 * aloneMsOf(activity)) : QUIET_MS.suspect,
       dueAt: clock.now() + dueInMs,

@@ -3,7 +3,12 @@ import { isOutcomeUnknown, HedgerowError } from "../../../errors.ts";
 import type { ActivityAttemptSchema } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { ActivityVersion } from "../activity-rows.ts";
 import { begunActivity } from "../attempt-rules.ts";
-import { activityLockOf, type HeldAttempt, stoppedActivity } from "../stored-activity.ts";
+import {
+  activityLockOf,
+  type HeldAttempt,
+  MISSING_INPUT,
+  stoppedActivity,
+} from "../stored-activity.ts";
 import type { TakenLock } from "./attempt-locks.ts";
 import { applyRow, attemptOf, type DispatchParts } from "./dispatch-parts.ts";
 import type { TrackedActivity } from "./tracked-activity.ts";
@@ -72,8 +77,8 @@ export class AttemptStarter {
     }
     const input = row.activity.input ?? inputRow;
     if (input !== null) return { ...row, input };
-    const error = "the row of its input is missing: import that row and retry it, or discard it";
-    await rows.write(activity, row.version, stoppedActivity({ ...row.activity, error }), {});
+    const stopped = stoppedActivity({ ...row.activity, error: MISSING_INPUT });
+    await rows.write(activity, row.version, stopped, {});
     return null;
   }
 

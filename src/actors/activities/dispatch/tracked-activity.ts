@@ -14,6 +14,8 @@ export interface TrackedActivity extends ActivityName, HeapEntry {
   readonly list: DueList | null;
   readonly running: HeldAttempt | undefined;
   readonly isCanceled: boolean;
+  /** Its row only waits for the owner's deletion, so operators see it in no count. */
+  readonly isDiscarded: boolean;
   readonly hasInputRow: boolean;
   /** Milliseconds for which a worker must have begun nothing before this activity's attempt. */
   readonly quietMs: number;

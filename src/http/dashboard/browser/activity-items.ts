@@ -13,8 +13,8 @@ const FAILURE_ADVICE: ReadonlyMap<string, string> = new Map(
       "Its attempts kept killing their processes, so it has stopped. Repair the handler or raise the memory limit before a retry, or cancel it.",
     unhandled:
       "It was rejected or has had its last attempt, and declares no step “failed”. Retry it after the repair, or cancel it.",
-    step: "Its step “done” or “failed” keeps failing. Repair that step and retry, which runs only the step.",
-    invalid: "Its stored value is damaged. Discard it.",
+    step: "Its step “done” or “failed” keeps failing, or no process declares the activity. Repair the code and retry, which runs only the step.",
+    invalid: "Its stored rows are damaged or incomplete. Import them again, or discard it.",
   }),
 );
 
@@ -23,8 +23,8 @@ export function activityCount(count: number, adjective = ""): string {
   return words.filter(Boolean).join(" ");
 }
 
-export function isTroubled({ phase, isLate }: ActivityJson): boolean {
-  return phase === "failed" || phase === "retrying" || isLate === true;
+export function isTroubled({ phase, isLate, error }: ActivityJson): boolean {
+  return phase === "failed" || Boolean(error || isLate);
 }
 
 export function activityPhaseLabel(phase: string, text = phase): HTMLElement {

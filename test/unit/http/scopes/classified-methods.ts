@@ -38,6 +38,11 @@ const ALARM_POLICIES = within(
   "name attempts firstPauseMs longestPauseMs timeoutMs",
 );
 const ALARM_CHANGE = "alarmInMs alarmAtMs cancelAlarm";
+const STEP_CHANGE = [
+  `state delete canceledActivities ${ALARM_CHANGE}`,
+  within("namedAlarms.changes", `name ${ALARM_CHANGE}`),
+  within("startedActivities", "id name input"),
+].join(" ");
 
 const REMOVAL: OpenMethod = {
   names: { key: "write", prefix: "write prefix", "fence.name": "write" },
@@ -223,8 +228,8 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
         "results",
         "number reply failure refused rejection.code rejection.text hasExited wasInterrupted",
       ),
-      within("results.change", `state delete ${ALARM_CHANGE}`),
-      within("results.change.namedAlarms.changes", `name ${ALARM_CHANGE}`),
+      within("results.change", STEP_CHANGE),
+      within("results.changeWithActivities", STEP_CHANGE),
     ].join(" "),
   ),
   detach: withoutNames("attachment received"),

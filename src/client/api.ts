@@ -464,6 +464,25 @@ type MethodExamples = {
   retryActivities: Methods["retryActivities"];
   /**
    * @example
+   * const action = 1; // ACTIVITY_ACTION_RETRY
+   * for (const { key, id, phase } of (await client.getActor({ key: "games/7" })).activities) {
+   *   if (phase === "failed") await client.changeActivity({ key, id, action });
+   * }
+   */
+  changeActivity: Methods["changeActivity"];
+  /**
+   * @example
+   * const request = { worker: crypto.randomUUID(), sequence: 1, offers: [] };
+   * const { attempts, canceled } = await client.acquireActivities(request); // `attach` does this for you
+   */
+  acquireActivities: Methods["acquireActivities"];
+  /**
+   * @example
+   * await client.finishActivities({ attempts: [] }); // `attach` does this for you
+   */
+  finishActivities: Methods["finishActivities"];
+  /**
+   * @example
    * const schedules = [{ name: "report", cron: "@every 1s" }];
    * const { due } = await client.awaitRuns({ schedules }); // `connect` does this for you
    */

@@ -8830,7 +8830,7 @@ type ActivityStatus struct {
 	Outcome string `protobuf:"bytes,12,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// Why the phase is `failed`; otherwise empty. `attempts`: ten have failed, and they go on. `crashes`: its attempts kept
 	// killing their workers. `unhandled`: it was rejected or has had its last attempt, and declares no `failed`. `step`: its
-	// `done` or `failed` keeps failing. `invalid`: its stored value is damaged.
+	// `done` or `failed` keeps failing. `invalid`: its row is damaged, or that of its input is missing.
 	Cause         string `protobuf:"bytes,13,opt,name=cause,proto3" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -9201,7 +9201,8 @@ type ListActivitiesRequest struct {
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// Only the activities of this name. Empty: all.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`. Empty: all.
+	// Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`, and `retrying` also
+	// those whose `done` or `failed` waits for a further attempt. Empty: all.
 	Phases []string `protobuf:"bytes,3,rep,name=phases,proto3" json:"phases,omitempty"`
 	// `next` of the previous page. Empty: the first page.
 	After string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`

@@ -6500,7 +6500,7 @@ type ActivityStatus = Message<"hedgerow.v1.ActivityStatus"> & {
     /**
      * Why the phase is `failed`; otherwise empty. `attempts`: ten have failed, and they go on. `crashes`: its attempts kept
      * killing their workers. `unhandled`: it was rejected or has had its last attempt, and declares no `failed`. `step`: its
-     * `done` or `failed` keeps failing. `invalid`: its stored value is damaged.
+     * `done` or `failed` keeps failing. `invalid`: its row is damaged, or that of its input is missing.
      *
      * @generated from field: string cause = 13;
      */
@@ -6637,7 +6637,8 @@ type ListActivitiesRequest = Message<"hedgerow.v1.ListActivitiesRequest"> & {
      */
     name: string;
     /**
-     * Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`. Empty: all.
+     * Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`, and `retrying` also
+     * those whose `done` or `failed` waits for a further attempt. Empty: all.
      *
      * @generated from field: repeated string phases = 3;
      */
@@ -12826,6 +12827,40 @@ type MethodExamples = {
      * const { hadState, alarms, ids } = await client.eraseActor({ key: "games/7" });
      */
     eraseActor: Methods["eraseActor"];
+    /**
+     * @example
+     * for (const { prefix, name, failed } of (await client.countActivities({})).names) console.log(prefix, name, failed);
+     */
+    countActivities: Methods["countActivities"];
+    /**
+     * @example
+     * const { activities, next } = await client.listActivities({ prefix: "games/", phases: ["failed"] });
+     */
+    listActivities: Methods["listActivities"];
+    /**
+     * @example
+     * const { retried, next } = await client.retryActivities({ prefix: "games/" });
+     */
+    retryActivities: Methods["retryActivities"];
+    /**
+     * @example
+     * const action = 1; // ACTIVITY_ACTION_RETRY
+     * for (const { key, id, phase } of (await client.getActor({ key: "games/7" })).activities) {
+     *   if (phase === "failed") await client.changeActivity({ key, id, action });
+     * }
+     */
+    changeActivity: Methods["changeActivity"];
+    /**
+     * @example
+     * const request = { worker: crypto.randomUUID(), sequence: 1, offers: [] };
+     * const { attempts, canceled } = await client.acquireActivities(request); // `attach` does this for you
+     */
+    acquireActivities: Methods["acquireActivities"];
+    /**
+     * @example
+     * await client.finishActivities({ attempts: [] }); // `attach` does this for you
+     */
+    finishActivities: Methods["finishActivities"];
     /**
      * @example
      * const schedules = [{ name: "report", cron: "@every 1s" }];

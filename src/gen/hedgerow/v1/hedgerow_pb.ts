@@ -4644,7 +4644,7 @@ export type ActivityStatus = Message<"hedgerow.v1.ActivityStatus"> & {
   /**
    * Why the phase is `failed`; otherwise empty. `attempts`: ten have failed, and they go on. `crashes`: its attempts kept
    * killing their workers. `unhandled`: it was rejected or has had its last attempt, and declares no `failed`. `step`: its
-   * `done` or `failed` keeps failing. `invalid`: its stored value is damaged.
+   * `done` or `failed` keeps failing. `invalid`: its row is damaged, or that of its input is missing.
    *
    * @generated from field: string cause = 13;
    */
@@ -4809,7 +4809,8 @@ export type ListActivitiesRequest = Message<"hedgerow.v1.ListActivitiesRequest">
   name: string;
 
   /**
-   * Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`. Empty: all.
+   * Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`, and `retrying` also
+   * those whose `done` or `failed` waits for a further attempt. Empty: all.
    *
    * @generated from field: repeated string phases = 3;
    */

@@ -6145,7 +6145,7 @@ class ActivityStatus(Message[_ActivityStatusFields]):
         cause:
             Why the phase is `failed`; otherwise empty. `attempts`: ten have failed, and they go on. `crashes`: its attempts kept
             killing their workers. `unhandled`: it was rejected or has had its last attempt, and declares no `failed`. `step`: its
-            `done` or `failed` keeps failing. `invalid`: its stored value is damaged.
+            `done` or `failed` keeps failing. `invalid`: its row is damaged, or that of its input is missing.
 
             ```proto
             string cause = 13;
@@ -6383,7 +6383,8 @@ class ListActivitiesRequest(Message[_ListActivitiesRequestFields]):
             string name = 2;
             ```
         phases:
-            Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`. Empty: all.
+            Only the activities in one of these phases of ActivityStatus. `late` selects those with `is_late`, and `retrying` also
+            those whose `done` or `failed` waits for a further attempt. Empty: all.
 
             ```proto
             repeated string phases = 3;

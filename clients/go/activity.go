@@ -114,7 +114,7 @@ type ActivityFailure struct {
 // Handle returns the activity's implementation, with at most one policy. run is called at least once, and one attempt at
 // a time. After an error or a panic it is retried, unless it returns [Reject].
 //
-// context.Cause tells why the context has ended:
+// The context has no deadline, so the client's calls keep [Config.Timeout]. context.Cause tells why it has ended:
 //
 //   - [ErrCanceled]: the activity is canceled. A result that run returns all the same still goes to OnDone.
 //   - [ErrTimeout]: the policy's Timeout has passed, and the attempt has failed.

@@ -184,6 +184,18 @@ func TestResultAfterACancellationCountsAndOneAfterATimeoutDoesNot(t *testing.T) 
 	})
 }
 
+func TestCallOfAnActivityKeepsTheTimeoutOfTheClient(t *testing.T) {
+	run := func(ctx context.Context, attempt hedgerow.ActivityAttempt, _ string) (string, error) {
+		return fmt.Sprint(errors.Is(errOf(attempt.Node.SendToOwner(ctx, "key", nil)), hedgerow.ErrTimeout)), nil
+	}
+	simulateChores(t, run, hedgerow.ActivityPolicy{}, func(t *testing.T, d *scriptedDispatcher) {
+		d.set("SendToOwner", silence)
+		d.respond(attemptsOf("a"))
+		pass(11 * time.Second)
+		expect(t, d.outcomes(), `[a result "true"]`)
+	})
+}
+
 func TestAttemptIsRefusedWithLessThanHalfOfItsLease(t *testing.T) {
 	simulateChores(t, untilSignaled, hedgerow.ActivityPolicy{}, func(t *testing.T, d *scriptedDispatcher) {
 		late, timely := attemptsOf("late"), attemptsOf("timely")

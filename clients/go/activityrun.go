@@ -54,11 +54,19 @@ func newActivityRun(w *activityWorker, kind *activityKind, granted *pb.ActivityA
 	r.logger = w.node.logger.With("activity", granted.Name, "key", granted.Key, "id", granted.Id, "attempt", granted.Attempt)
 	r.timedOut = activityTimeoutError(kind.timeout)
 	stoppable, stop := untilStopped(held.ctx, w.graceEnded)
-	limit, stopTimer := context.WithTimeoutCause(stoppable, kind.timeout, r.timedOut)
+	limit, stopTimer := endingAfter(stoppable, kind.timeout, r.timedOut)
 	r.limit, r.stopLimit = limit, func() { stopTimer(); stop() }
 	ctx, cancel := context.WithCancelCause(limit)
 	r.ctx, r.cancel = claimContext{ctx, cancel, held}, cancel
 	return r
+}
+
+// endingAfter is like context.WithTimeoutCause, but the context has no deadline. A deadline would replace the timeout of
+// each call of the client, so a call to a paused node could take all the attempt's time.
+func endingAfter(ctx context.Context, timeout time.Duration, cause error) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(cause) })
+	return ctx, func() { timer.Stop(); cancel(nil) }
 }
 
 func activityTimeoutError(timeout time.Duration) *Error {

@@ -49,7 +49,7 @@ func (h *stateHandler) runOffline(ctx context.Context, delivery *pb.Delivery) *p
 
 func (k *activityKind) runOffline(ctx context.Context, granted *pb.ActivityAttempt) *pb.FinishedAttempt {
 	timedOut := activityTimeoutError(k.timeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, k.timeout, timedOut)
+	ctx, cancel := endingAfter(ctx, k.timeout, timedOut)
 	defer cancel()
 	var result string
 	err := callRecovering(slog.Default(), "an activity", func() (err error) {

@@ -13,6 +13,8 @@ spec:
     spec:
       # Kubernetes would set variables for Services that begin with HEDGEROW_.
       enableServiceLinks: false
+      # 5 s for preStop, 5 s for open requests, 20 s for running activities, and the rest for closing the client.
+      terminationGracePeriodSeconds: 40
       containers:
         - name: service
           image: registry.example/billing:1

@@ -5,6 +5,7 @@ import { environmentName, flagName, resolveFlags } from "../../../src/cli/flag.t
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
 import { guard } from "../../../src/http/access/guard.ts";
 import { parseTokens } from "../../../src/http/access/tokens.ts";
+import { DEFAULT_ACTIVITY_GRACE_MS } from "../../../src/portable/actors/activity-limits.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { writeCertificate } from "../../kit/certificate.ts";
@@ -127,6 +128,30 @@ test("--mode attach runs the node as a native sidecar, and gives the service its
   expect(new Set(admitted.map(({ port }) => port))).toEqual(
     new Set([8080, 9090, 8081, "service", TUNNEL.port]),
   );
+});
+
+describe("a pod that may run activities outlasts their grace", () => {
+  /** The grace, and the time for signaled attempts, their outcomes and the rest of a close. */
+  const CLOSE_SECONDS = DEFAULT_ACTIVITY_GRACE_MS / 1_000 + 8;
+  /** The library's option `http` first serves for `shutdownDelayMs`, and uvicorn ends its requests first. */
+  const REQUEST_SECONDS = 6;
+
+  test.each(["attach", "library"])("with --mode %s", async (mode) => {
+    const { pod, container } = podOf(await manifest("--mode", mode, ...SERVICE));
+    const needed = container.lifecycle.preStop.sleep.seconds + REQUEST_SECONDS + CLOSE_SECONDS;
+    expect(pod.terminationGracePeriodSeconds).toBeGreaterThanOrEqual(needed);
+  });
+
+  test.each(["subscriptions", "django"])("in examples/%s", async (example) => {
+    const [workers] = Bun.YAML.parse(await read(`examples/${example}/deployment.yaml`)) as [
+      Resources["Deployment"],
+    ];
+    const { containers, terminationGracePeriodSeconds = 30 } = workers.spec.template.spec;
+    // Only a worker that also serves requests has a preStop.
+    const preStop = containers[0]?.lifecycle?.preStop.sleep.seconds;
+    const needed = (preStop === undefined ? 0 : preStop + REQUEST_SECONDS) + CLOSE_SECONDS;
+    expect(terminationGracePeriodSeconds).toBeGreaterThanOrEqual(needed);
+  });
 });
 
 test("--workers runs nodes alone, which get the prefixes and the inbox's roles", async () => {

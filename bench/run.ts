@@ -72,6 +72,7 @@ const ON_POSTGRES: Benchmarks = {
   states: () => import("./cases/postgres/states.ts"),
   view: () => import("./cases/postgres/view.ts"),
   actors: () => import("./cases/actors/actors.ts"),
+  activities: () => import("./cases/activities/activities.ts"),
   inbox: () => import("./cases/inbox/inbox.ts"),
   neighbors: () => import("./cases/postgres/neighbors.ts"),
   growth: () => import("./cases/growth/growth.ts"),

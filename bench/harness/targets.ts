@@ -38,6 +38,20 @@ export function atLeastOf(ours: string, share: number, other: string, key = "per
   );
 }
 
+/** Hedgerow's throughput is at least `share` of the highest among the others that were measured. */
+export function atLeastOfBest(ours: string, share: number, others: readonly string[]): Target {
+  return target(
+    `${ours}: at least ${share} of the fastest peer`,
+    (rows) => {
+      const ratios = others.flatMap(
+        (other) => compared(rows, ours, other, "perSecond", (a, b) => a / b) ?? [],
+      );
+      return ratios.length === 0 ? undefined : Math.min(...ratios);
+    },
+    (figure) => figure >= share,
+  );
+}
+
 /** Hedgerow's median is at most `times` the other's. */
 export function atMostTimes(ours: string, times: number, other: string, key: string): Target {
   return target(

@@ -77,8 +77,10 @@ const STARVED_NODES = "test/process/long/starved-nodes.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder(
   "process/measured",
+  "beside-activities",
   "expiring-keys",
   "greedy-service",
+  "many-activities",
   "many-watches",
   "million-actors",
   "sleeping-alarms",

@@ -1,13 +1,12 @@
 // Three nodes with the manifests' memory limit on PostgreSQL, a service that asks for far more, and its neighbor.
 import { join } from "node:path";
 import { connect } from "../../../../src/client/node.ts";
-import { Process } from "../../../kit/cli/process-kit.ts";
 import { MemoryLimit } from "../../../kit/memory-limit.ts";
 import { hashOf } from "../../../kit/postgres/released-tables.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { TIMED } from "../../../kit/real-time.ts";
-import { until } from "../../../kit/wait.ts";
 import { Cluster, freePlaces } from "../../processes.ts";
+import { ReportingProgram } from "../reporting-program.ts";
 
 export const LIMIT_MIB = 512;
 const PREFIXES = Array.from({ length: 20 }, (_, i) => `greedy${i}/`);
@@ -43,35 +42,12 @@ export interface TrialResult {
   readonly outcomes: Readonly<Record<string, number>>;
 }
 
-/** A process of program.mjs. */
-class Program implements AsyncDisposable {
-  readonly #process: Process;
+type Role = "worker" | "callers" | "neighbor";
 
-  /** In a real cluster the greedy service has CPUs of its own. Here it gets a lower priority. */
-  constructor(role: "worker" | "callers" | "neighbor", settings: object) {
-    const nice = role === "neighbor" ? [] : ["nice", "-n", "5"];
-    const command = [...nice, "node", PROGRAM];
-    this.#process = new Process([role, JSON.stringify(settings)], "/tmp", {}, command);
-  }
-
-  async started(): Promise<this> {
-    await this.#process.waitForOutput(/^\{.*\n/);
-    return this;
-  }
-
-  async report<Report>(): Promise<Report> {
-    await this.started();
-    const lines = (): string[] => this.#process.stdout.split("\n").slice(0, -1);
-    const { length } = lines();
-    this.#process.child.stdin.write("\n");
-    await this.#process.child.stdin.flush();
-    return JSON.parse(await until("the program reports", () => lines()[length]));
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#process.child.kill("SIGKILL");
-    await this.#process.ended();
-  }
+/** In a real cluster the greedy service has CPUs of its own. Here it gets a lower priority. */
+function spawnProgram(role: Role, settings: object): ReportingProgram {
+  const nice = role === "neighbor" ? [] : ["nice", "-n", "5"];
+  return new ReportingProgram([...nice, "node", PROGRAM], [role, JSON.stringify(settings)]);
 }
 
 /** Ends early if a node is killed. */
@@ -95,8 +71,8 @@ export async function runTrial(load: GreedyLoad, flags: readonly string[]): Prom
   );
   await cluster.settled();
   const urls = cluster.nodes.map(({ url }) => url);
-  const start = (role: ConstructorParameters<typeof Program>[0]): Promise<Program> =>
-    stack.use(new Program(role, { ...load, urls, prefixes: PREFIXES })).started();
+  const start = (role: Role): Promise<ReportingProgram> =>
+    stack.use(spawnProgram(role, { ...load, urls, prefixes: PREFIXES })).started();
   await storeStates(server, urls, load);
 
   const [neighbor, worker] = await Promise.all([start("neighbor"), start("worker")]);

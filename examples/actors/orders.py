@@ -1,4 +1,4 @@
-"""Charges an order once, unless it is canceled within 15 minutes.
+"""Charges an order once, unless a cancellation comes first.
 
 Needs `hedgerow dev`, and a payment service at port 3000.
 """
@@ -10,47 +10,62 @@ from urllib.request import Request, urlopen
 
 import hedgerow
 
-CHARGES = "http://127.0.0.1:3000/charges"
+PAYMENTS = "http://127.0.0.1:3000"
 
 
-def charge(cents: int, idempotency_key: str) -> bool:
-    """Returns False if the card is declined, and raises if the outcome is unknown."""
+def post(path: str, body: str, idempotency_key: str) -> str:
+    """Raises `Rejected` if the card is declined, and another error if the outcome is unknown."""
+    request = Request(PAYMENTS + path, body.encode(), {"Idempotency-Key": idempotency_key})
     try:
-        urlopen(Request(CHARGES, b"%d" % cents, {"Idempotency-Key": idempotency_key}), timeout=10).close()
+        with urlopen(request, timeout=10) as response:
+            return str(response.read().decode())
     except HTTPError as error:
         if error.code == HTTPStatus.PAYMENT_REQUIRED:
-            return False
+            raise hedgerow.Rejected("declined") from error
         raise
-    return True
 
 
 @hedgerow.actor("orders/")
 @dataclass
 class Order:
     status: str = "new"
-    cents: int = 0
+    charge_id: str = ""
+    receipt: str = ""
 
     @hedgerow.method
     def place(self, step: hedgerow.Step, cents: int) -> None:
         if self.status != "new":
             raise hedgerow.Rejected(f"order_is_{self.status}")
-        self.status, self.cents = "open", cents
-        step.set_alarm(15 * 60)
+        self.status = "charging"
+        self.charge_id = step.start(Order.charge, cents)
+
+    @hedgerow.activity(timeout=30)
+    @staticmethod
+    def charge(activity: hedgerow.Activity, cents: int) -> str:
+        return post("/charges", str(cents), idempotency_key=activity.id)
+
+    @charge.done
+    def charged(self, step: hedgerow.Step, receipt: str) -> None:
+        self.status, self.receipt = "paid", receipt
 
     @hedgerow.method
     def cancel(self, step: hedgerow.Step) -> None:
-        if self.status != "open":
+        if self.status != "charging":
             raise hedgerow.Rejected(f"order_is_{self.status}")
-        self.status = "canceled"
-        step.cancel_alarm()
+        step.cancel(self.charge_id)
 
-    def on_alarm(self, step: hedgerow.Step) -> None:
-        if self.status == "open":
-            self.status = "charging"  # stored before the first charge, so no cancellation can follow that
-            step.set_alarm(0)
-        elif self.status == "charging":
-            self.status = "paid" if charge(self.cents, idempotency_key=step.key) else "declined"
+    @charge.failed
+    def not_charged(self, step: hedgerow.Step, failure: hedgerow.ActivityFailure) -> None:
+        self.status = "declined" if failure.reason == "rejected" else "canceled"
+        if failure.reason == "canceled" and failure.has_begun:  # only the response may have been lost
+            step.start(Order.refund, self.charge_id)
+
+    @hedgerow.activity
+    @staticmethod
+    def refund(activity: hedgerow.Activity, charge_id: str) -> None:
+        post("/refunds", charge_id, idempotency_key=activity.id)
 
 
-with hedgerow.attach("http://127.0.0.1:9090", actors=[Order], close_on_signal=True) as node:
-    node.wait_closed()
+if __name__ == "__main__":
+    with hedgerow.attach("http://127.0.0.1:9090", actors=[Order], close_on_signal=True) as node:
+        node.wait_closed()

@@ -9,7 +9,7 @@ import psycopg
 
 import hedgerow
 
-# The revision keeps a late write of a former owner from replacing a newer row.
+# The revision keeps a late write of an earlier attempt from replacing a newer row.
 SAVE_ROW = """
     INSERT INTO subscriptions VALUES (%s, %s, %s)
     ON CONFLICT (key) DO UPDATE SET status = excluded.status, revision = excluded.revision

@@ -17,7 +17,7 @@ export const backend = {
     await sql`INSERT INTO invoices VALUES (${customer}, ${number}, ${cents}) ON CONFLICT DO NOTHING`;
   },
 
-  /** The revision keeps a late write of a former owner from replacing a newer row. */
+  /** The revision keeps a late write of an earlier attempt from replacing a newer row. */
   async saveRow(key: string, status: string, revision: number): Promise<void> {
     await sql`
       INSERT INTO subscriptions VALUES (${key}, ${status}, ${revision})

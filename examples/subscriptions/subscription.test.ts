@@ -16,7 +16,7 @@ test("twelve renewals with one declined card", async () => {
   const saveInvoice = spyOn(backend, "saveInvoice").mockResolvedValue();
   const subscription = offlineActor(Subscription, { id: "ann" });
   await runQueuedCall(subscription, queuedCall(Subscription, "ann").start());
-  await subscription.passTime(365 * 86_400_000);
+  await subscription.passTime(365 * 86_400_000, { runActivities: true });
   expect(subscription.state).toMatchObject({ status: "active", paid_months: 12, declines: 1 });
   expect(saveInvoice).toHaveBeenCalledTimes(12);
 });

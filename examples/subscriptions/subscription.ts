@@ -1,5 +1,5 @@
 // The actor of subscription.py in TypeScript. main.ts serves it.
-import { actor, type KeyStep, method, Rejected } from "hedgerow-client";
+import { type Activity, actor, type KeyStep, method, Rejected } from "hedgerow-client";
 import { backend } from "./backend";
 
 const DAY_MS = 86_400_000;
@@ -13,19 +13,24 @@ const initial = {
   paid_months: 0,
   declines: 0,
   is_charging: false,
-  unsaved_invoices: [] as { number: number; cents: number }[],
+  is_saving: false,
+  unsaved_invoices: 0,
 };
 
 type State = typeof initial;
-type Step = KeyStep<
-  unknown,
-  "renew" | "charge" | "suspend" | "save_invoices" | "save_row" | "remove"
->;
+type Invoice = { number: number; cents: number };
+type Row = { status: string; revision: number };
+type Step = KeyStep<unknown, "renew" | "collect" | "suspend" | "remove", ["save_row", Row]>;
 
 function setStatus(subscription: State, step: Step, status: string): void {
   subscription.status = status;
   subscription.revision = Math.max(subscription.revision + 1, step.time.getTime()); // also rises after a revert
-  if (step.alarmTimeOf("save_row") === null) step.setAlarm(1_000, "save_row");
+  if (!subscription.is_saving) startSaving(subscription, step);
+}
+
+function startSaving(subscription: State, step: Step): void {
+  subscription.is_saving = true;
+  step.start("save_row", { status: subscription.status, revision: subscription.revision });
 }
 
 /** Without this check, a call with a mistyped id would store a new actor. */
@@ -35,22 +40,14 @@ function checkStarted({ status }: State): void {
 
 function close(subscription: State, step: Step): void {
   checkStarted(subscription);
-  step.cancelAlarm("renew");
-  step.cancelAlarm("suspend");
+  for (const alarm of ["renew", "collect", "suspend"] as const) step.cancelAlarm(alarm);
   if (subscription.is_charging) {
-    // The card may be charged already, so `charge` must record the result first.
+    // The card may be charged already, so the result must be recorded first.
     setStatus(subscription, step, "closing");
-    return;
+  } else {
+    setStatus(subscription, step, "closed");
+    step.setAlarm(MONTH_MS, "remove"); // long after the last write of the row
   }
-  step.cancelAlarm("charge");
-  setStatus(subscription, step, "closed");
-  step.setAlarm(MONTH_MS, "remove"); // long after the last write of the row
-}
-
-async function saveInvoices(subscription: State, step: Step): Promise<void> {
-  for (const { number, cents } of subscription.unsaved_invoices)
-    await backend.saveInvoice(step.key.slice(PREFIX.length), number, cents);
-  subscription.unsaved_invoices = [];
 }
 
 export const Subscription = actor({
@@ -63,56 +60,68 @@ export const Subscription = actor({
       step.setAlarm(14 * DAY_MS, "renew");
     }),
     close: method([], (subscription, step) => close(subscription, step)),
-    // An operator calls this after a revert of the state.
+    // An operator calls this after a revert of the state, which may wait for an activity that has ended.
     refresh_row: method([], (subscription, step) => {
       checkStarted(subscription);
+      subscription.is_saving = false;
       setStatus(subscription, step, subscription.status);
     }),
   },
   alarms: {
     renew(_subscription, step) {
-      step.setAlarm(0, "charge");
+      step.setAlarm(0, "collect");
       step.setAlarm(7 * DAY_MS, "suspend");
-    },
-    charge: {
-      longestPauseMs: 3_600_000,
-      async run(subscription, step) {
-        if (!subscription.is_charging) {
-          // This is stored before the provider is called, so `close` knows of the charge.
-          subscription.is_charging = true;
-          step.setAlarm(0, "charge");
-          return;
-        }
-        const idempotencyKey = `${step.key}/${subscription.paid_months}/${subscription.declines}`;
-        const isPaid = await backend.charge(idempotencyKey, step.signal);
-        subscription.is_charging = false;
-        if (isPaid) {
-          const number = ++subscription.paid_months;
-          subscription.unsaved_invoices.push({ number, cents: MONTHLY_CENTS });
-          step.setAlarm(0, "save_invoices");
-        } else {
-          subscription.declines++; // the next charge gets a new key
-        }
-        if (subscription.status === "closing") {
-          close(subscription, step);
-        } else if (isPaid) {
-          setStatus(subscription, step, "active");
-          step.cancelAlarm("suspend");
-          step.setAlarm(MONTH_MS, "renew");
-        } else {
-          step.setAlarm(DAY_MS, "charge");
-        }
-      },
     },
     suspend(subscription, step) {
       setStatus(subscription, step, "suspended"); // until a charge succeeds
     },
-    save_invoices: (subscription, step) => saveInvoices(subscription, step),
-    save_row: ({ status, revision }, { key }) => backend.saveRow(key, status, revision),
-    async remove(subscription, step) {
-      await saveInvoices(subscription, step); // the deletion would drop those that are still unsaved
-      await backend.deleteRow(step.key);
-      step.delete();
+    collect(subscription, step) {
+      subscription.is_charging = true;
+      step.start("charge");
+    },
+    remove({ is_saving, unsaved_invoices }, step) {
+      // The deletion would cancel the activities that still write.
+      if (is_saving || unsaved_invoices > 0) step.setAlarm(DAY_MS, "remove");
+      else step.start("delete_row");
+    },
+  },
+  activities: {
+    charge: {
+      longestPauseMs: 3_600_000,
+      async run({ id, signal }) {
+        if (!(await backend.charge(id, signal))) throw new Rejected("declined");
+      },
+      done(subscription, step) {
+        subscription.is_charging = false;
+        subscription.unsaved_invoices++;
+        step.start("save_invoice", { number: ++subscription.paid_months, cents: MONTHLY_CENTS });
+        if (subscription.status === "closing") return close(subscription, step);
+        setStatus(subscription, step, "active");
+        step.cancelAlarm("suspend");
+        step.setAlarm(MONTH_MS, "renew");
+      },
+      failed(subscription, step) {
+        subscription.is_charging = false;
+        subscription.declines++;
+        if (subscription.status === "closing") close(subscription, step);
+        else step.setAlarm(DAY_MS, "collect");
+      },
+    },
+    save_invoice: {
+      run: ({ key }: Activity, { number, cents }: Invoice) =>
+        backend.saveInvoice(key.slice(PREFIX.length), number, cents),
+      done: (subscription) => void subscription.unsaved_invoices--,
+    },
+    save_row: {
+      run: ({ key }: Activity, { status, revision }: Row) => backend.saveRow(key, status, revision),
+      done(subscription, step, _result, { input }) {
+        subscription.is_saving = false;
+        if (input.revision !== subscription.revision) startSaving(subscription, step);
+      },
+    },
+    delete_row: {
+      run: ({ key }) => backend.deleteRow(key),
+      done: (_subscription, step) => step.delete(),
     },
   },
 });

@@ -22,7 +22,7 @@ def test_twelve_renewals_with_one_declined_card(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(backend, "save_invoice", save_invoice := AsyncMock())
     subscription = OfflineActor(Subscription, "ann")
     subscription.run_queued_call(hedgerow.queued_call(Subscription, "ann", Subscription.start))
-    subscription.pass_time(timedelta(days=365))
+    subscription.pass_time(timedelta(days=365), run_activities=True)
     state = subscription.state()
     assert (state.status, state.paid_months, state.declines) == ("active", 12, 1)
     assert save_invoice.await_count == 12

@@ -23,17 +23,18 @@ class Hold:
         if self.status == "expired":
             raise hedgerow.Rejected("expired")
         self.status = "paid"
-        step.set_alarm(0, Hold.save)
+        step.start(Hold.save, self.status)
 
     @hedgerow.alarm
     def expire(self, step: hedgerow.Step) -> None:
         if self.status == "held":
             self.status = "expired"
-            step.set_alarm(0, Hold.save)
+            step.start(Hold.save, self.status)
 
-    @hedgerow.alarm
-    def save(self, step: hedgerow.Step) -> None:  # retried until it succeeds
-        order = Order.objects.get(pk=step.key.removeprefix("holds/"))
-        order.status = self.status
+    @hedgerow.activity
+    @staticmethod
+    def save(activity: hedgerow.Activity, status: str) -> None:  # retried until it succeeds
+        order = Order.objects.get(pk=activity.key.removeprefix("holds/"))
+        order.status = status
         order.save(update_fields=["status"])
         announce(order.show)

@@ -14,16 +14,16 @@ class HoldTests(TestCase):
     def test_unpaid_seats_are_free_after_ten_minutes(self) -> None:
         show = Show.objects.create(seats=5)
         self.client.post(f"/shows/{show.pk}/orders", {"seats": 2})
-        pass_time(timedelta(minutes=9))
+        pass_time(timedelta(minutes=9), run_activities=True)
         self.assertEqual(show.free_seats(), 3)
-        pass_time(timedelta(minutes=1))
+        pass_time(timedelta(minutes=1), run_activities=True)
         self.assertEqual(show.free_seats(), 5)
 
     def test_paid_seats_stay_taken(self) -> None:
         show = Show.objects.create(seats=5)
         order = self.client.post(f"/shows/{show.pk}/orders", {"seats": 2}).json()["order"]
         self.client.post(f"/orders/{order}/pay")
-        pass_time(timedelta(hours=1))
+        pass_time(timedelta(hours=1), run_activities=True)
         self.assertEqual((Order.objects.get().status, show.free_seats()), ("paid", 3))
 
 

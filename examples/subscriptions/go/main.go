@@ -20,7 +20,7 @@ import (
 
 const saveInvoiceSQL = "INSERT INTO invoices VALUES ($1, $2, $3) ON CONFLICT DO NOTHING"
 
-// The revision keeps a late write of a former owner from replacing a newer row.
+// The revision keeps a late write of an earlier attempt from replacing a newer row.
 const saveRowSQL = `
 	INSERT INTO subscriptions VALUES ($1, $2, $3)
 	ON CONFLICT (key) DO UPDATE SET status = excluded.status, revision = excluded.revision

@@ -3,8 +3,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"testing"
 
+	"hedgerow"
 	"hedgerow/hedgerowtest"
 )
 
@@ -25,7 +27,12 @@ func TestTwelveRenewalsWithOneDeclinedCard(t *testing.T) {
 	}
 	subscription := hedgerowtest.NewOfflineActor(t, Handlers, hedgerowtest.Key(call.Key))
 	err = subscription.RunQueuedCall(t.Context(), call)
-	subscription.PassTime(365 * day)
+	for range 365 {
+		subscription.PassTime(day)
+		if failure := subscription.RunActivities(t.Context()); !errors.Is(failure, hedgerow.ErrRejected) {
+			err = errors.Join(err, failure)
+		}
+	}
 	if s, _ := subscription.State(t.Context()); err != nil || s.Status != "active" || s.PaidMonths != 12 || s.Declines != 1 {
 		t.Fatalf("after a year: %+v, %v", s, err)
 	}

@@ -11,7 +11,12 @@ import { programsOf } from "./examples.ts";
 import { ROOT } from "./manual.ts";
 import { serveFlags } from "./serve-flags.ts";
 import { blockWith } from "./shell.ts";
-import { type ProgramTest, type StartOptions, testProgram } from "./test-program.ts";
+import {
+  installedPython,
+  type ProgramTest,
+  type StartOptions,
+  testProgram,
+} from "./test-program.ts";
 
 const PAGE = "docs/guide/actors.md";
 const START_MS = 60_000;
@@ -137,51 +142,63 @@ testProgram(PAGE, "call", "opens an auction, and a second time exits with 3", as
   expect(JSON.parse(again.stdout)).toEqual({ rejection: { code: "already_open", text: "" } });
 });
 
+/** A payment service that records each request as its path, idempotency key and body. */
+function startPayments() {
+  const payments = { status: 503, requests: [] as string[] };
+  const server = Bun.serve({
+    port: 0,
+    hostname: "127.0.0.1",
+    async fetch(request) {
+      const response = new Response("receipt-7", { status: payments.status });
+      const [path, key] = [new URL(request.url).pathname, request.headers.get("idempotency-key")];
+      payments.requests.push(`${path} ${key} ${await request.text()}`);
+      return response;
+    },
+  });
+  atEnd(() => server.stop(true));
+  return { payments, port: Number(server.port) };
+}
+
+testProgram(PAGE, "charges", "the offline tests of the orders pass", async ({ folder }) => {
+  for (const file of ["orders.py", "test_charges.py"])
+    await cp(join(ROOT, "examples/actors", file), join(folder, file));
+  const pytest = Bun.$`${await installedPython()} -m pytest -q test_charges.py 2>&1`;
+  expect(await pytest.cwd(folder).nothrow().text()).toMatch(/^3 passed/m);
+});
+
 testProgram(
   PAGE,
   "orders",
-  "repeats a charge with its key, refuses a late cancellation, and stores a decline",
+  "retries a charge with its key, refunds after a cancellation, and stores a decline",
   async (page) => {
-    const charges: string[] = [];
-    let status = 503;
-    const payments = Bun.serve({
-      port: 0,
-      hostname: "127.0.0.1",
-      async fetch(request) {
-        const response = new Response("", { status });
-        charges.push(`${request.headers.get("idempotency-key")} ${await request.text()}`);
-        return response;
-      },
-    });
-    atEnd(() => payments.stop(true));
-    const { call, read, makeDue } = await startWorker(page, "orders/", {
-      port: Number(payments.port),
-    });
-    await call("orders/1", "place", 500);
-    await call("orders/1", "cancel");
-    expect(await read("__alarms/orders/1")).toBeNull();
+    const { payments, port } = startPayments();
+    const { call, read } = await startWorker(page, "orders/", { port });
+    const untilStatus = (key: string, status: string) =>
+      until(`${key} is ${status}`, async () => (await read(key)).status === status, START_MS);
+    const untilRequest = (pattern: string) =>
+      until(pattern, () => payments.requests.some((each) => each.match(pattern)), START_MS);
 
-    await call("orders/2", "place", 700);
-    await makeDue("orders/2");
-    await until("the first charge", () => charges.length > 0, START_MS);
-    expect(await failureOf(call("orders/2", "cancel"))).toMatchObject({
-      rejection: { code: "order_is_charging" },
+    await call("orders/1", "place", 700);
+    await untilRequest("^/charges");
+    payments.status = 200;
+    await untilStatus("orders/1", "paid");
+    const { charge_id, receipt } = await read("orders/1");
+    expect([payments.requests.length > 1, receipt]).toEqual([true, "receipt-7"]);
+    expect(new Set(payments.requests)).toEqual(new Set([`/charges ${charge_id} 700`]));
+    expect(await failureOf(call("orders/1", "cancel"))).toMatchObject({
+      rejection: { code: "order_is_paid" },
     });
-    status = 200;
-    await until(
-      "the order is paid",
-      async () => (await read("orders/2")).status === "paid",
-      START_MS,
-    );
-    expect(charges.length).toBeGreaterThan(1);
-    expect(new Set(charges)).toEqual(new Set(["orders/2 700"]));
 
-    status = 402;
-    await call("orders/3", "place", 900);
-    await makeDue("orders/3");
-    const isDeclined = async () => (await read("orders/3")).status === "declined";
-    await until("the order is declined", isDeclined, START_MS);
-    expect(await read("__alarms/orders/3")).toBeNull();
+    payments.status = 402;
+    await call("orders/2", "place", 900);
+    await untilStatus("orders/2", "declined");
+
+    payments.status = 503;
+    await call("orders/3", "place", 500);
+    await untilRequest(" 500$");
+    await call("orders/3", "cancel");
+    await untilStatus("orders/3", "canceled");
+    await untilRequest(`^/refunds .* ${(await read("orders/3")).charge_id}$`);
   },
 );
 
@@ -267,6 +284,7 @@ testProgram(
     await page.start({
       name: "orders",
       url,
+      port: startPayments().port,
       edit: (source) => source.replace("actors=", `token="${tokens.SHOP_TOKEN}", $&`),
     });
     const { call, read } = clientOf(url, tokens.SHOP_TOKEN);
@@ -274,7 +292,7 @@ testProgram(
       expect(await call(`auctions/${n}`, "open", 60)).toBeNull();
       expect(await call(`orders/${n}`, "place", 500)).toBeNull();
     }
-    expect(await read("orders/0")).toMatchObject({ status: "open" });
+    expect(await read("orders/0")).toMatchObject({ status: "charging" });
     expect(await failureOf(read("auctions/0"))).toMatchObject({ code: "forbidden" });
   },
 );

@@ -4,39 +4,45 @@ import { connect } from "../../../src/client/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { type ProgramTest, type StartOptions, testProgram } from "./test-program.ts";
+import { type ProgramTest, testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/actors.md";
 const WAIT_MS = 60_000;
 
-/** Starts the program, in which ann has referred bob and has her free month. */
-async function startCustomers(page: ProgramTest, options: StartOptions = {}) {
+/** Fails the first attempt of each reward after its call, as a crash would. */
+const failingOnce = (source: string) =>
+  source.replace("add_free_month)", "$&; assert activity.attempt > 1");
+
+/** Starts the program, in which ann has referred bob, whose reward has run twice. */
+async function startCustomers(page: ProgramTest, edit = (source: string) => source) {
   const { url } = await serve(page.folder, ["--state-prefix", "customers/"]);
-  await page.start({ url, ...options });
+  await page.start({ url, edit: (source) => edit(failingOnce(source)) });
   const cluster = connect(url, { timeoutMs: WAIT_MS });
   atEnd(() => cluster.close());
   const call = (id: string, method: string, ...args: unknown[]) =>
     cluster.sendToOwner(`customers/${id}`, JSON.stringify({ method, args }));
   const read = async (key: string) => JSON.parse((await cluster.getEntry(key))?.value ?? "{}");
-  /** Waits until the reward's step is stored, and returns the days until its next try, if any. */
+  /** Waits until the reward has ended, and returns the days until its next try, if any. */
   const untilRewarded = async (id: string) => {
     const daysLeft = async () => {
-      const { reward } = await read(`__timers/customers/${id}`);
-      return reward && Math.round((reward.at - Date.now()) / 86_400_000);
+      const alarm = await read(`__alarms/customers/${id}`);
+      return alarm.at === undefined ? undefined : Math.round((alarm.at - Date.now()) / 86_400_000);
     };
-    await until("the reward has fired", async () => !((await daysLeft()) <= 0), WAIT_MS);
+    const hasEnded = async () =>
+      ((await daysLeft()) ?? 1) > 0 &&
+      (await cluster.inspectActor(`customers/${id}`)).activities.length === 0;
+    await until("the reward has ended", hasEnded, WAIT_MS);
     return await daysLeft();
   };
-  /** Makes the reward due, in place of a wait or a lost commit. */
+  /** Makes the next try due, in place of a wait. */
   const fireReward = async (id: string) => {
-    await cluster.put(`__timers/customers/${id}`, '{"reward":{"at":0}}');
+    await cluster.put(`__alarms/customers/${id}`, '{"at":0}');
     return await untilRewarded(id);
   };
   const freeMonths = async () => (await read("customers/ann")).free_months;
   await call("ann", "join");
   await call("bob", "join", "ann");
   await untilRewarded("bob");
-  expect(await freeMonths()).toBe(1);
   return { cluster, call, untilRewarded, fireReward, freeMonths };
 }
 
@@ -46,7 +52,6 @@ testProgram(
   "a reward counts once, follows a rejection with a new id, and revives no deleted referrer",
   async (page) => {
     const { cluster, call, untilRewarded, fireReward, freeMonths } = await startCustomers(page);
-    await fireReward("bob");
     expect(await freeMonths()).toBe(1);
     expect(await failureOf(call("cy", "join", "cy"))).toMatchObject({
       rejection: { code: "unknown_referrer" },
@@ -69,13 +74,10 @@ testProgram(
 testProgram(
   PAGE,
   "referrals",
-  "control: after its id has expired, a reward counts again",
+  "control: without the activity's id, a reward counts again",
   async (page) => {
-    const edit = (source: string) => source.replace("ttl=30 * DAY", "ttl=5");
-    const { cluster, fireReward, freeMonths } = await startCustomers(page, { edit });
-    const records = async () => (await cluster.list({ prefix: "__calls/" })).entries;
-    await until("the id has expired", async () => (await records()).length === 0, WAIT_MS);
-    await fireReward("bob");
+    const edit = (source: string) => source.replace(".with_id(activity.id, ttl=30 * DAY)", "");
+    const { freeMonths } = await startCustomers(page, edit);
     expect(await freeMonths()).toBe(2);
   },
 );

@@ -4,7 +4,7 @@ import { atEnd } from "../../../kit/at-end.ts";
 import type { Shop } from "./shop.ts";
 
 /** Number of tests in the example and in test_app.py. */
-export const APP_TESTS = 34;
+export const APP_TESTS = 35;
 
 const OTHER_ALIAS = `
 DATABASES["other"] = {**DATABASES["default"], "TEST": {"MIRROR": "default"}}

@@ -41,7 +41,7 @@ def send_mail(held: hedgerow.Held) -> None:
 `;
 
 const QUERYING_ACTOR = `
-import dataclasses
+import dataclasses, time
 from django.db import connection
 @hedgerow.actor("queries/")
 @dataclasses.dataclass
@@ -50,6 +50,16 @@ class Query:
     def backend(self, step: hedgerow.Step) -> int:
         connection.ensure_connection()
         return connection.connection.info.backend_pid
+    @hedgerow.method
+    def start_many(self, step: hedgerow.Step) -> None:
+        for _ in range(3):
+            step.start(Query.query)
+    @hedgerow.activity
+    @staticmethod
+    def query(activity: hedgerow.Activity) -> None:
+        connection.ensure_connection()
+        print(f"an activity has the backend {connection.connection.info.backend_pid}\\n", end="")
+        time.sleep(1.2)
 `;
 
 const SLOW_ACTOR = `
@@ -129,9 +139,10 @@ test(
 );
 
 shopTest(
-  `${PAGE}, "mysite": a handler gets no connection that is older than CONN_MAX_AGE`,
+  `${PAGE}, "mysite": no handler or activity gets a connection that is older than CONN_MAX_AGE`,
   async (shop) => {
     await shop.append("mysite/settings.py", '\nDATABASES["default"]["CONN_MAX_AGE"] = 1\n');
+    await shop.append("mysite/settings.py", 'HEDGEROW = {"THREADS": 1}\n');
     await shop.append("shop/jobs.py", QUERYING_ACTOR);
     await shop.migrate(5);
     const dev = shop.start(commandOf("develop"));
@@ -139,8 +150,13 @@ shopTest(
     const calls = `import time; from hedgerow.django import *; from shop.jobs import Query
 first = get_actor(Query, 1).call(Query.backend)
 time.sleep(1.2)
-print("is new:", get_actor(Query, 1).call(Query.backend) != first)`;
+print("is new:", get_actor(Query, 1).call(Query.backend) != first)
+get_actor(Query, 1).call(Query.start_many)
+while phases := [each.phase for each in cluster.inspect_actor("queries/1").activities]:
+    assert phases.count("running") <= 2, phases  # one may wait for its outcome to be stored
+    time.sleep(0.1)`;
     expect(await shop.shell(calls)).toContain("is new: True");
+    expect(new Set(outputOf(dev).match(/has the backend \d+/g)).size).toBe(3);
     expect(await stop(dev)).toBe(0);
   },
 );

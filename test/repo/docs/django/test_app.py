@@ -13,7 +13,7 @@ from django.test import TestCase, TransactionTestCase
 
 import hedgerow
 from hedgerow.django import cluster, get_actor, queue_call, queue_call_using
-from hedgerow.django.testing import NodeTestCase, pass_time, queued_calls, run_queued_calls
+from hedgerow.django.testing import NodeTestCase, offline_actor, pass_time, queued_calls, run_queued_calls
 
 from .actors import Hold
 from .jobs import Counter, report_sales
@@ -94,6 +94,14 @@ class PlainTests(Rules, TestCase):
         self.assertEqual([show.seats for show in Show.objects.order_by("pk")], [2, 3])
         pass_time(timedelta(hours=1))
         self.assertEqual(Show.objects.count(), 3)
+
+    def test_an_activity_waits_until_the_test_ends_it(self):
+        get_actor(Hold, 7).call(Hold.pay)
+        pass_time(timedelta(hours=1))
+        hold = offline_actor(Hold, 7)
+        self.assertEqual([(each.name, each.input) for each in hold.activities], [("save", "paid")])
+        hold.finish_activity(Hold.save)
+        self.assertEqual(hold.activities, [])
 
     def test_a_job_leaves_the_connection_open(self):
         report_sales(mock.Mock())

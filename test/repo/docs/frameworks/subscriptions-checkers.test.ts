@@ -24,7 +24,7 @@ test(
     ];
     const programs = {
       ...Object.fromEntries(files.map((file) => [file, read(file)])),
-      "wrong.py": read("subscription.py").replace("Subscription.charge)", "Subscription.chrage)"),
+      "wrong.py": read("subscription.py").replace("Subscription.collect)", "Subscription.chrage)"),
     };
     const packages = join(await installPackages("python"), "packages");
     expect(await mypyProblems(programs, packages)).toEqual([
@@ -38,7 +38,7 @@ test(
   "tsc --strict accepts the example, and refuses a wrong alarm name",
   async () => {
     const source = read("subscription.ts");
-    const wrong = source.replace('(0, "charge")', '(0, "chrage")');
+    const wrong = source.replace('(0, "collect")', '(0, "chrage")');
     const files = [
       "subscription.ts",
       "backend.ts",
@@ -64,7 +64,7 @@ test(
       "right/customers.go": read("go/customers.go"),
       "wrong/customers.go": read("go/customers.go"),
       "wrong/main.go": main,
-      "wrong/subscription.go": actor.replace("Charge.Set(", "Chrage.Set("),
+      "wrong/subscription.go": actor.replace("Collect.Set(", "Chrage.Set("),
     });
     expect(problems).toEqual([expect.stringMatching(/wrong.subscription.go.*undefined: Chrage/)]);
   },

@@ -25,7 +25,6 @@ const DAY_MS = 86_400_000;
 const LANGUAGES = ["Python", "Go", "TypeScript"] as const;
 
 type Language = (typeof LANGUAGES)[number];
-type StoredAlarms = Record<string, { at: number; attempts?: number }>;
 
 /** Prepares the copy of the example in `folder`, and returns the command that serves it. */
 async function commandOf(language: Language, folder: string, port: number): Promise<string[]> {
@@ -109,7 +108,9 @@ async function startService(language: Language) {
   atEnd(() => cluster.close());
 
   const read = async (key: string) => JSON.parse((await cluster.getEntry(key))?.value ?? "{}");
-  const alarmsOf = (id: string): Promise<StoredAlarms> => read(`__timers/${PREFIX}${id}`);
+  const inspect = (id: string) => cluster.inspectActor(PREFIX + id);
+  const attemptsOf = async (id: string, name: string) =>
+    (await inspect(id)).activities.find((each) => each.name === name)?.attempts ?? 0;
   const waitFor = (what: string, condition: () => unknown) =>
     until(what, condition, WAIT_MS).catch((cause) => {
       throw new Error(`${cause}, after this output:\n${program.stderr}`, { cause });
@@ -119,7 +120,7 @@ async function startService(language: Language) {
     cluster,
     database,
     port,
-    alarmsOf,
+    attemptsOf,
     waitFor,
     restore: (key: string, value: string) => restoreState(url, key, value, token),
     run: (commands: string) => runCommands(commands, folder, env),
@@ -139,9 +140,9 @@ async function startService(language: Language) {
     close: (id: string) => cluster.sendToOwner(PREFIX + id, '{"method":"close","args":[]}'),
     /** The days until each pending alarm. */
     async daysOf(id: string): Promise<Record<string, number>> {
-      const alarms = Object.entries(await alarmsOf(id));
-      const daysUntil = (at: number) => Math.round((at - Date.now()) / DAY_MS);
-      return Object.fromEntries(alarms.map(([name, { at }]) => [name, daysUntil(at)]));
+      const { alarms } = await inspect(id);
+      const daysUntil = (time: Date | null) => Math.round((Number(time) - Date.now()) / DAY_MS);
+      return Object.fromEntries(alarms.map(({ name, time }) => [name, daysUntil(time)]));
     },
     /** Makes an alarm due, in place of a wait or a lost commit, and waits until its step is stored. */
     async fire(id: string, name: string): Promise<void> {
@@ -149,8 +150,8 @@ async function startService(language: Language) {
         JSON.stringify({ ...JSON.parse(alarms), [name]: { at: 0 } }),
       );
       await waitFor(`${name} has fired`, async () => {
-        const alarm = (await alarmsOf(id))[name];
-        return alarm === undefined || alarm.at > Date.now() + DAY_MS;
+        const alarm = (await read(`__timers/${PREFIX}${id}`))[name];
+        return alarm === undefined || alarm.at > Date.now() + DAY_MS / 2;
       });
     },
     /** Waits until the service's table has this status, and the actor has no more rows to write. */
@@ -158,8 +159,8 @@ async function startService(language: Language) {
       waitFor(`the row of ${id} is ${status}`, async () => {
         const query = "SELECT status FROM subscriptions WHERE key = $1";
         const [row] = await database.sql(query, [PREFIX + id]);
-        const { save_row, save_invoices } = await alarmsOf(id);
-        return row?.status === status && !save_row && !save_invoices;
+        const { is_saving, unsaved_invoices } = await read(PREFIX + id);
+        return row?.status === status && !is_saving && unsaved_invoices === 0;
       }),
   };
 }
@@ -220,28 +221,26 @@ describe.each([...LANGUAGES])("%s", (language) => {
     expect(outcomes).toEqual(["failed", "waits", "waits", "rejected", "waits"]);
   });
 
-  test("each payment gets one invoice, also if the alarm fails between two inserts", async () => {
-    const { alarmsOf, database, fire, rowsOf, start, stateOf, untilRowHas, waitFor } =
-      await startService(language);
-    await database.sql(
-      "ALTER TABLE invoices ADD CONSTRAINT no_first CHECK (number <> 1), ADD CONSTRAINT no_second CHECK (number <> 2)",
-    );
-    await start("ann");
+  test("each payment gets one invoice, and a closed subscription stays until all are saved", async () => {
+    const service = await startService(language);
+    const { attemptsOf, database, fire, rowsOf, stateOf, waitFor } = service;
+    await database.sql("ALTER TABLE invoices ADD CONSTRAINT no_first CHECK (number <> 1)");
+    await service.start("ann");
     for (const months of [1, 2]) {
       await fire("ann", "renew");
       await waitFor("a payment", async () => (await stateOf("ann")).paid_months === months);
     }
+    await waitFor("the second invoice", async () => (await rowsOf("invoices")).length === 1);
+    await waitFor("a retry", async () => (await attemptsOf("ann", "save_invoice")) > 1);
+    await service.close("ann");
+    await waitFor("the row is saved", async () => !(await stateOf("ann")).is_saving);
+    await fire("ann", "remove");
+    expect(await service.daysOf("ann")).toEqual({ remove: 1 });
     await database.sql("ALTER TABLE invoices DROP CONSTRAINT no_first");
-    await waitFor("the first invoice", async () => (await rowsOf("invoices")).length === 1);
-    const attempts = async () => (await alarmsOf("ann")).save_invoices?.attempts ?? 0;
-    const before = await attempts();
-    await waitFor("a retry", async () => (await attempts()) > before);
-    await database.sql("ALTER TABLE invoices DROP CONSTRAINT no_second");
-    await untilRowHas("ann", "active");
+    await service.untilRowHas("ann", "closed");
     expect(await rowsOf("invoices")).toEqual(
       [1, 2].map((number) => ({ customer: "ann", number, cents: 900 })),
     );
-    expect((await stateOf("ann")).unsaved_invoices ?? []).toEqual([]);
   });
 
   test("a declined charge is made again a day later with a new key, while another alarm suspends the subscription", async () => {
@@ -254,14 +253,14 @@ describe.each([...LANGUAGES])("%s", (language) => {
     bank.declines = true;
     await fire("ann", "renew");
     await service.waitFor("a decline", async () => (await service.stateOf("ann")).declines === 1);
-    expect(await daysOf("ann")).toEqual({ charge: 1, suspend: 7 });
+    expect(await daysOf("ann")).toEqual({ collect: 1, suspend: 7 });
     await fire("ann", "suspend");
     await untilRowHas("ann", "suspended");
 
     bank.declines = false;
-    await fire("ann", "charge");
+    await fire("ann", "collect");
     await untilRowHas("ann", "active");
-    expect([...new Set(bank.keys)]).toEqual(["subscriptions/ann/0/0", "subscriptions/ann/0/1"]);
+    expect(new Set(bank.keys).size).toBe(2);
     expect([await daysOf("ann"), bank.charges]).toEqual([{ renew: 30 }, 1]);
   });
 
@@ -273,7 +272,7 @@ describe.each([...LANGUAGES])("%s", (language) => {
     await waitFor("a retry", () => bank.keys.length > 1);
     bank.losesResponses = false;
     await untilRowHas("ann", "active");
-    expect([[...new Set(bank.keys)], bank.charges]).toEqual([["subscriptions/ann/0/0"], 1]);
+    expect([new Set(bank.keys).size, bank.charges]).toEqual([1, 1]);
 
     await fire("ann", "renew");
     await waitFor("a payment", async () => (await daysOf("ann")).renew === 30);
@@ -308,17 +307,18 @@ describe.each([...LANGUAGES])("%s", (language) => {
     expect([await daysOf("cy"), bank.charges]).toEqual([{ remove: 30 }, 1]);
   });
 
-  test("after a revert of the state, the row follows the next change, or at once the runbook's command", async () => {
-    const { cluster, close, fire, run, start, untilRowHas } = await startService(language);
+  test("after a revert of the state, the row follows the next change, or the runbook's command if that state was saving", async () => {
+    const { cluster, close, fire, run, start, stateOf, untilRowHas } = await startService(language);
     await start("ann");
-    const trial = `${(await cluster.getEntry(`${PREFIX}ann`))?.value}`;
-    for (const [update, status] of [
-      [() => close("ann"), "closed"],
-      [() => run(blockWith(RUNBOOK, "refresh_row", { "subs/1": `${PREFIX}ann` })), "trial"],
+    await untilRowHas("ann", "trial");
+    const trial = await stateOf("ann");
+    for (const [is_saving, update, status] of [
+      [false, () => close("ann"), "closed"],
+      [true, () => run(blockWith(RUNBOOK, "refresh_row", { "subs/1": `${PREFIX}ann` })), "trial"],
     ] as const) {
       await fire("ann", "suspend");
       await untilRowHas("ann", "suspended");
-      await cluster.put(`${PREFIX}ann`, trial);
+      await cluster.put(`${PREFIX}ann`, JSON.stringify({ ...trial, is_saving }));
       await update();
       await untilRowHas("ann", status);
     }
@@ -336,32 +336,36 @@ describe.each([...LANGUAGES])("%s", (language) => {
 
   test("a closed subscription is deleted only after its row", async () => {
     const service = await startService(language);
-    const { database, alarmsOf, stateOf, waitFor } = service;
+    const { attemptsOf, database, stateOf, waitFor } = service;
     await service.start("ann");
     await service.close("ann");
     await service.untilRowHas("ann", "closed");
     expect(await service.daysOf("ann")).toEqual({ remove: 30 });
 
     await database.sql("ALTER TABLE subscriptions RENAME TO missing");
-    const removed = service.fire("ann", "remove");
-    await waitFor("a retry", async () => ((await alarmsOf("ann")).remove?.attempts ?? 0) > 1);
+    await service.fire("ann", "remove");
+    await waitFor("a retry", async () => (await attemptsOf("ann", "delete_row")) > 1);
     expect(await stateOf("ann")).toMatchObject({ status: "closed" });
     await database.sql("ALTER TABLE missing RENAME TO subscriptions");
-    await removed;
+    await waitFor("the deletion", async () => (await stateOf("ann")).status === undefined);
     const rows = [...(await database.sql("SELECT key FROM subscriptions"))];
     expect([rows, await stateOf("ann")]).toEqual([[], {}]);
   });
 
   test("the row catches up after its table was missing, and a late write keeps a newer row", async () => {
-    const { database, alarmsOf, fire, start, untilRowHas, waitFor } = await startService(language);
+    const service = await startService(language);
+    const { attemptsOf, database, fire, stateOf, untilRowHas, waitFor } = service;
     await database.sql("ALTER TABLE subscriptions RENAME TO missing");
-    await start("ann");
-    await waitFor("a retry", async () => ((await alarmsOf("ann")).save_row?.attempts ?? 0) > 1);
+    await service.start("ann");
+    await waitFor("a retry", async () => (await attemptsOf("ann", "save_row")) > 1);
+    await fire("ann", "suspend");
+    expect((await service.cluster.inspectActor(`${PREFIX}ann`)).activities).toHaveLength(1);
     await database.sql("ALTER TABLE missing RENAME TO subscriptions");
-    await untilRowHas("ann", "trial");
+    await untilRowHas("ann", "suspended");
 
-    await database.sql("UPDATE subscriptions SET status = 'newer', revision = revision + 1");
-    await fire("ann", "save_row");
+    await database.sql("UPDATE subscriptions SET status = 'newer', revision = 2 * revision");
+    await service.close("ann");
+    await waitFor("the write", async () => !(await stateOf("ann")).is_saving);
     expect([...(await database.sql("SELECT status FROM subscriptions"))]).toEqual([
       { status: "newer" },
     ]);

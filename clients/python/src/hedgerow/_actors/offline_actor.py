@@ -115,7 +115,7 @@ class OfflineActor[Actor]:
         """Returns the time of a named alarm, or None if it is not pending. Raises ValueError for an undeclared one.
 
         Example:
-            assert subscription.alarm_time_of(Subscription.charge) == subscription.time + timedelta(days=14)
+            assert subscription.alarm_time_of(Subscription.renew) == subscription.time + timedelta(days=14)
         """
         return cast(datetime | None, self._offline.alarm_time_of(alarm))
 
@@ -215,7 +215,7 @@ class OfflineActor[Actor]:
 
         Example:
             auction.ring_alarm()
-            subscription.ring_alarm(Subscription.charge)
+            subscription.ring_alarm(Subscription.renew)
         """
         if self._actor.key_state._is_async:
             _check_no_loop("ring_alarm")

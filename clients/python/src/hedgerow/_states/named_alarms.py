@@ -88,10 +88,10 @@ def alarm(
     Example:
         @hedgerow.method
         def start(self, step: hedgerow.Step) -> None:
-            step.set_alarm(timedelta(days=14), Subscription.charge)
+            step.set_alarm(timedelta(days=14), Subscription.renew)
 
         @hedgerow.alarm(longest_pause=3600)
-        def charge(self, step: hedgerow.Step) -> None: ...
+        def renew(self, step: hedgerow.Step) -> None: ...
 
     Args:
         attempts: Maximum attempts, including the first. Default: no limit. An attempt that a crash interrupts is

@@ -99,7 +99,7 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
 
         Example:
             step.set_alarm(20)
-            step.set_alarm(timedelta(days=30), Subscription.charge)
+            step.set_alarm(timedelta(days=30), Subscription.renew)
         """
         name = self._settable_name_of("set_alarm", alarm)
         seconds = delay.total_seconds() if isinstance(delay, timedelta) else delay
@@ -117,7 +117,7 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
 
         Example:
             step.set_alarm_at(step.time + timedelta(minutes=15))
-            step.set_alarm_at(self.paid_until, Subscription.charge)
+            step.set_alarm_at(self.paid_until, Subscription.renew)
         """
         name = self._settable_name_of("set_alarm_at", alarm)
         check_aware(time=time)
@@ -132,7 +132,7 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
 
         Example:
             step.cancel_alarm()
-            step.cancel_alarm(Subscription.charge)
+            step.cancel_alarm(Subscription.renew)
         """
         self._check_running("cancel_alarm")
         self._alarm_requests[PLAIN_ALARM if alarm is None else self._any_name_of("cancel_alarm", alarm)] = "cancel"
@@ -144,8 +144,8 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
         whose function you have removed, pass its name as a str.
 
         Example:
-            if step.alarm_time_of(Subscription.charge) is None:
-                step.set_alarm(0, Subscription.charge)
+            if step.alarm_time_of(Subscription.renew) is None:
+                step.set_alarm(0, Subscription.renew)
         """
         return (self._named_alarm_times or {}).get(self._any_name_of("alarm_time_of", alarm))
 

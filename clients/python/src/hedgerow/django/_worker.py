@@ -13,9 +13,14 @@ from ._declarations import schedules, tasks
 from ._request import as_request
 from ._settings import read_settings
 
+_SHORT_GRACE = 1
+"""Seconds for running activities after an edit in `dev`, and at the end of a test."""
+
 
 @contextmanager
-def running_worker(address: str | Sequence[str], actors: Mapping[str, type], **options: Any) -> Generator[Cluster]:
+def running_worker(
+    address: str | Sequence[str], actors: Mapping[str, type], *, is_production: bool = False, **options: Any
+) -> Generator[Cluster]:
     """`options` are those of `connect`. Without actors the worker does not attach, so any node serves it."""
     client: Cluster
     if actors:
@@ -27,7 +32,7 @@ def running_worker(address: str | Sequence[str], actors: Mapping[str, type], **o
         client = attach(
             address,
             actors=actors.values(),
-            activity_grace=found.activity_grace,
+            activity_grace=found.activity_grace if is_production else _SHORT_GRACE,
             max_handler_threads=found.threads,
             handler_context=as_request,
             **options,

@@ -44,7 +44,13 @@ class Command(BaseCommand):
                 if mode == "dev":
                     stack.enter_context(self._running_node(actors))
                 connections.close_all()
-                worker = running_worker(found.addresses, actors, close_on_signal=True, **found.client_options)
+                worker = running_worker(
+                    found.addresses,
+                    actors,
+                    is_production=mode == "worker",
+                    close_on_signal=True,
+                    **found.client_options,
+                )
                 client = stack.enter_context(worker)
                 self._check_inbox(client, list(actors))
                 self._say(f"The worker runs {names or 'nothing yet: add actors.py or jobs.py to an installed app'}.")

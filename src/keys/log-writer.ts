@@ -51,6 +51,7 @@ const STEP_ROWS = 4;
 
 const TOMBSTONES = { delete: "deleted", purge: "purged" } as const;
 type Removal = keyof typeof TOMBSTONES;
+type DirectStep = Pick<Write, "queuedCall" | "isLargeStep">;
 
 export interface LogWriterOptions extends StoredLogOptions {
   readonly format: LogFormat;
@@ -149,14 +150,8 @@ export class LogWriter {
     queuedCall?: string,
   ): Promise<PutResult> {
     const parts = partsOf(transaction);
-    const isLarge = parts.changes.length > STEP_ROWS && isLargeWrite(parts);
-    const step =
-      isLarge || queuedCall !== undefined
-        ? {
-            ...(isLarge && { isLargeStep: true as const }),
-            ...(queuedCall !== undefined && { queuedCall }),
-          }
-        : undefined;
+    let step: DirectStep | undefined = queuedCall === undefined ? undefined : { queuedCall };
+    if (parts.changes.length > STEP_ROWS && isLargeWrite(parts)) step = { ...step, isLargeStep: true };
     return this.#write("transaction", parts.changes, parts.conditions, options, step);
   }
 
@@ -177,7 +172,7 @@ export class LogWriter {
     changes: readonly Change[],
     conditions: readonly Condition[],
     options: PutOptions & Admission & Validity,
-    directStep?: Pick<Write, "queuedCall" | "isLargeStep">,
+    directStep?: DirectStep,
     unversioned: readonly string[] | null = null,
   ): Promise<PutResult> {
     const { runtime, shutdown, putTimeoutMs, sender, format, onFenced, reader } = this.options;

@@ -52,7 +52,9 @@ export class ActivityRow {
     const { keys, id, activity } = this;
     const { owned, memory } = this.turn;
     if (activity.input !== undefined) return activity.input;
-    return (await keys.readRow(owned, inputRowOf({ key: owned.key, id }), memory))?.value ?? null;
+    const entry = await keys.readRow(owned, inputRowOf({ key: owned.key, id }), memory);
+    memory.countOther(formatActivity(activity).length + (entry?.value.length ?? 0));
+    return entry?.value ?? null;
   }
 
   /** Resolves when no write is in progress. */

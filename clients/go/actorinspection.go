@@ -83,7 +83,7 @@ type QueuedCallInfo struct {
 
 // StepInfo is a step that has begun, and has not ended.
 type StepInfo struct {
-	// "call", "alarm" or "queued_call". Later releases may add kinds.
+	// "call", "alarm", "queued_call" or "activity_end". Later releases may add kinds.
 	Kind string
 	// The method, or the alarm's name. Empty if it has none, or if that is not known yet.
 	Name string

@@ -81,7 +81,7 @@ class StepInfo:
     """A step that has begun, and has not ended."""
 
     kind: str
-    """`call`, `alarm` or `queued_call`. Later releases may add kinds."""
+    """`call`, `alarm`, `queued_call` or `activity_end`. Later releases may add kinds."""
     name: str
     """The method, or the alarm's name. Empty if it has none, or if that is not known yet."""
     stage: str

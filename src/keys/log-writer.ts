@@ -151,7 +151,8 @@ export class LogWriter {
   ): Promise<PutResult> {
     const parts = partsOf(transaction);
     let step: DirectStep | undefined = queuedCall === undefined ? undefined : { queuedCall };
-    if (parts.changes.length > STEP_ROWS && isLargeWrite(parts)) step = { ...step, isLargeStep: true };
+    if (parts.changes.length > STEP_ROWS && isLargeWrite(parts))
+      step = { ...step, isLargeStep: true };
     return this.#write("transaction", parts.changes, parts.conditions, options, step);
   }
 

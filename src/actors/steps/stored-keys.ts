@@ -226,7 +226,13 @@ export class StoredKeys {
     const checkedAt = clock.now();
     const activities =
       change.activities &&
-      new ActivityCommit(this.accessOf(owned), owned.key, stored, change.activities, random);
+      new ActivityCommit(
+        this.accessOf(owned),
+        owned.key,
+        stored.named?.value ?? null,
+        change.activities,
+        random,
+      );
     const leave = this.#commits.enter();
     try {
       const written = await this.#transact(owned, stored, change, checked, activities);

@@ -12,7 +12,11 @@ const LONG = { timeoutMs: 600_000 };
 const Order = actor({
   prefix: "orders/",
   initial: { charge: "" },
-  methods: { pay: method((order, step) => void (order.charge = step.start("charge"))) },
+  methods: {
+    pay: method((order, step) => {
+      order.charge = step.start("charge");
+    }),
+  },
   activities: { charge: { run: () => Promise.reject(new Error("the bank is down")) } },
 });
 

@@ -1,6 +1,5 @@
 // The owner's side of activities: starts, cancellations, the marker, and the steps that end them.
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import type { Transaction } from "../../../src/api/keys.ts";
 import { MAX_STEP_CANCELLATIONS } from "../../../src/actors/activities/owner/activity-change.ts";
 import { Cancellations } from "../../../src/actors/activities/owner/cancellations.ts";
 import { inputRowOf, type StoredActivity } from "../../../src/actors/activities/stored-activity.ts";
@@ -255,7 +254,7 @@ describe("cancellations", () => {
     script.onEnd = () => new Promise(() => {});
     using commits = spyOn(story.owner.core.log.writer, "transactStep");
     actor.send(cancels(...range(1_000)));
-    const rows = (commits.mock.calls[0]?.[0] as Transaction).put ?? [];
+    const rows = commits.mock.calls[0]?.[0].put ?? [];
     expect(rows.filter(({ value }) => value.includes('"canceled":true'))).toHaveLength(1_000);
     expect(actor.activity(999)?.canceled).toBe(true);
   });

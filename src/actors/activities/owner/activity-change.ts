@@ -7,8 +7,7 @@ import {
   MAX_STEP_INPUT_BYTES,
 } from "../../../portable/actors/activity-limits.ts";
 import { isTooDeep, TOO_DEEP } from "../../../portable/values/json-depth.ts";
-import { causeOf } from "../../alarms/stored-alarm.ts";
-import type { KeyRows } from "../../steps/stored-keys.ts";
+import { causeOf, type NamedAlarms } from "../../alarms/stored-alarm.ts";
 import { markerOf } from "../activity-marker.ts";
 import { activityLockOf, activityRowOf, isActivityId } from "../stored-activity.ts";
 
@@ -36,7 +35,11 @@ export interface ActivityChange {
 export interface ActivityStep {
   readonly prefix: string;
   readonly key: string;
-  readonly stored: KeyRows;
+  /** The key's rows before the step. */
+  readonly stored: {
+    readonly state: { readonly value: string | null };
+    readonly named?: { readonly value: NamedAlarms | null } | undefined;
+  };
   /** The activity whose `done` or `failed` the step is. */
   readonly ended?: EndingRow | undefined;
 }

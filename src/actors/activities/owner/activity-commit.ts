@@ -3,7 +3,6 @@ import { HedgerowError } from "../../../errors.ts";
 import { invalidStepError } from "../../../owners/step-errors.ts";
 import { type Random, uuidOf } from "../../../runtime/runtime.ts";
 import type { NamedAlarms } from "../../alarms/stored-alarm.ts";
-import type { KeyChange, KeyRows } from "../../steps/stored-keys.ts";
 import { markerOf, withMarker } from "../activity-marker.ts";
 import {
   activityNameOf,
@@ -23,6 +22,12 @@ const MAX_CONFLICTS = 3;
 /** The name of the row with that list. No user's activity has it. */
 const LIST_NAME = "(cancellations)";
 
+/** The step's change of the state and the named alarms. undefined: unchanged; null: deleted. */
+interface RowsChange {
+  readonly state?: string | null | undefined;
+  readonly named?: NamedAlarms | null | undefined;
+}
+
 /** The part of one step's commit that concerns activities: their rows, and the marker. See "The owner" in DESIGN.md. */
 export class ActivityCommit {
   readonly #life: string;
@@ -35,11 +40,11 @@ export class ActivityCommit {
   constructor(
     access: RowAccess,
     private readonly key: string,
-    private readonly stored: KeyRows,
+    private readonly namedBefore: NamedAlarms | null,
     private readonly change: ActivityChange,
     private readonly random: Random,
   ) {
-    const marker = markerOf(stored.named?.value);
+    const marker = markerOf(namedBefore);
     this.#life = marker?.life ?? newLife(random);
     this.#cancellations = new Cancellations(access, key, this.#life, change.now);
     const started = new Set(change.started.map(({ id }) => id));
@@ -54,10 +59,10 @@ export class ActivityCommit {
   }
 
   /** The named alarms after the commit. A step that only cancels rewrites the marker, so its commit is never empty. */
-  namedAlarmsAfter({ state, named }: KeyChange): NamedAlarms | null | undefined {
+  namedAlarmsAfter({ state, named }: RowsChange): NamedAlarms | null | undefined {
     const { started, ended } = this.change;
     if (state === null) return named;
-    const before = this.stored.named?.value;
+    const before = this.namedBefore;
     const added = started.length + (this.#storesList ? 1 : 0) - (ended ? 1 : 0);
     const count = (markerOf(before)?.count ?? 0) + added;
     return withMarker(named === undefined ? before : named, { life: this.#life, count });

@@ -17,6 +17,7 @@ import { stopsInOrder } from "./crash-history.ts";
 import type { ListedGrant } from "./grants.ts";
 import { failureText, type HandlerKind } from "./handler-failures.ts";
 import type { DeliveryOutcome, DeliveryReply, OutgoingMessage } from "./outbox.ts";
+import { chainFailuresOf, thrownOf, type WireFollower } from "./chain-results.ts";
 import { MAX_WAIT_SHARE } from "./process-waiters.ts";
 import type { RelayParts } from "./relay-parts.ts";
 
@@ -123,9 +124,10 @@ export class MessageRelay {
     context: MessageContext & OwnedKey,
     step: WireStep,
     isAttempt: boolean,
+    followers: WireFollower[],
   ): Promise<DeliveryReply> {
     const message = this.#keyMessageOf(data, context);
-    Object.assign(message.fields, { step });
+    Object.assign(message.fields, { step, followers });
     return this.#relay(this.#toStateHandler, message, isAttempt);
   }
 
@@ -209,6 +211,7 @@ export class MessageRelay {
         signal.throwIfAborted();
         const grant = this.#reachableGrant(to, message);
         if (grant === null) {
+          message.fields.followers?.splice(0); // their senders may leave meanwhile
           await this.#waitForChange(to, message, waitsUntil);
           continue;
         }
@@ -358,7 +361,11 @@ export class MessageRelay {
     attachment: Attachment,
     outcome: Handled,
   ): DeliveryReply {
-    if (outcome.case === "reply") return outcome;
+    if (outcome.case === "reply") {
+      for (const error of chainFailuresOf(outcome.chain ?? []))
+        this.#addFailure(KINDS[what], message, attachment, error);
+      return outcome;
+    }
     if (outcome.case !== "lost") {
       const thrown = outcome.case === "rejection" ? thrownOf(outcome.value) : outcome.value;
       const canReject = what !== "broadcast" && message.fields.step?.isAlarm !== true;
@@ -390,13 +397,4 @@ function checkStepFits(
   if (stored > version) throw newerStateError(key, stored, version);
   if (step.namedAlarms === undefined && stateHandlers.needsNamedAlarms(step.prefix ?? ""))
     throw new HedgerowError("moved", "sendToOwner: another process has got the key: try again");
-}
-
-/** The `Rejected` of a process's result, or the error of its invalid code. */
-export function thrownOf({ code, text }: Rejection): unknown {
-  try {
-    return new Rejected(code, text);
-  } catch (error) {
-    return error;
-  }
 }

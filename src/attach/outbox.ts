@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { HedgerowError, type Rejection } from "../errors.ts";
 import type {
+  ChainedResult,
   DeliveryKind,
   DeliveryResult,
   DeliverySchema,
@@ -39,6 +40,8 @@ export interface DeliveryReply {
   readonly case: "reply";
   readonly value: Uint8Array;
   readonly change: StepChange | undefined;
+  /** In place of both, if the delivery has followers. */
+  readonly chain?: readonly ChainedResult[];
 }
 
 /** The process's result, or: the process certainly never got the delivery; the process was lost and may have got it. */
@@ -287,9 +290,13 @@ export class Outbox {
 }
 
 /** Counts the characters of a state or of metadata, which is close enough for batches and limits. */
-function bytesOf({ data, step, stream }: OutgoingMessage["fields"]): number {
+function bytesOf({ data, step, stream, followers }: OutgoingMessage["fields"]): number {
   if (stream !== undefined) return JSON.stringify(stream.metadata).length;
-  return data.length + (step === undefined ? 0 : stepLengthOf(step));
+  return data.length + (step === undefined ? 0 : stepLengthOf(step)) + followersBytesOf(followers);
+}
+
+export function followersBytesOf(followers: WireDelivery["followers"] = []): number {
+  return followers.reduce((sum, { data = EMPTY }) => sum + data.length + OVERHEAD_BYTES, 0);
 }
 
 /** The characters of a step's state, and of the input and result of the activity that it ends. */
@@ -305,7 +312,8 @@ export function stepLengthOf({
 
 function outcomeOf(given: DeliveryResult): DeliveryOutcome {
   const { result, rejection, hasExited, wasInterrupted } = given;
-  const change = given.changeWithActivities ?? given.change;
+  const { chain, changeWithActivities: change = given.change } = given;
+  if (chain.length > 0) return { case: "reply", value: EMPTY, change: undefined, chain };
   if (rejection !== undefined) return { case: "rejection", value: rejection };
   if (result.case === "refused") return result;
   if (result.case === "failure")

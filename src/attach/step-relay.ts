@@ -10,12 +10,8 @@ import type {
   StepRequest,
   StepRunner,
 } from "../api/step-runner.ts";
-import { HedgerowError } from "../errors.ts";
-import type {
-  ActivityEndSchema,
-  StepChange,
-  StepInputSchema,
-} from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ActivityEndSchema, StepInputSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { outcomeOfChain, outcomeOfChange, wireFollowersOf } from "./chain-results.ts";
 import type { Grants } from "./grants.ts";
 import type { MessageRelay } from "./message-relay.ts";
 
@@ -68,13 +64,19 @@ export class StepRelay implements StepRunner {
 
   async run(request: StepRequest, context: OwnedKey & MessageContext): Promise<StepOutcome> {
     const { data, isQueued } = request;
-    const { value: reply, change } = await this.relay.deliverStep(
+    const followers = wireFollowersOf(request.followers);
+    const {
+      value: reply,
+      change,
+      chain,
+    } = await this.relay.deliverStep(
       data ?? NO_MESSAGE,
       context,
       stepInputOf(request),
       data === null || isQueued === true,
+      followers,
     );
-    return outcomeOfChange(reply, change);
+    return chain ? outcomeOfChain(chain, followers.length + 1) : outcomeOfChange(reply, change);
   }
 }
 
@@ -104,14 +106,4 @@ function activityEndOf({
 }: EndedActivity): MessageInitShape<typeof ActivityEndSchema> {
   if (failure === undefined) return { ...started, outcome: { case: "result", value: result } };
   return { ...started, outcome: { case: "failure", value: failure } };
-}
-
-/** Throws `handler_failed` if the process's result has no change. */
-export function outcomeOfChange(reply: Uint8Array, change: StepChange | undefined): StepOutcome {
-  if (change !== undefined) return { ...change, namedAlarms: change.namedAlarms?.changes, reply };
-  const problem = "the attached process has replied to a step without a change";
-  throw new HedgerowError(
-    "handler_failed",
-    `${problem}: give one, even if it is empty. If the step starts or cancels an activity, update all nodes, since 0.11.0 drops such a change`,
-  );
 }

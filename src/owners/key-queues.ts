@@ -19,6 +19,7 @@ import {
   slotError,
   stuckHandlerError,
 } from "./turn-errors.ts";
+import type { WaitingCall } from "./waiting-calls.ts";
 
 /** Maximum waiting messages of a node, for all keys together, unless its limit of calls is higher. */
 const MAX_WAITING = 10_000;
@@ -26,6 +27,7 @@ const MAX_WAITING = 10_000;
 const MAX_BEHIND_ALARMS = 256;
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
 const MAX_WAIT_SHARE = 0.9;
+const NO_CALLS: readonly WaitingCall[] = [];
 
 /** The work of a turn. Only the steps of a key with a state wait for memory or the database, and only alarms and queued calls for a slot. */
 export type TurnStage = "handler" | "read" | "commit" | "slot" | "memory";
@@ -57,6 +59,8 @@ export interface KeyTurn extends HandlerGuard {
   readonly setWork: (work: TurnWork) => void;
   /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
   readonly setLostWorkerCheck: (check: LostWorkerCheck) => void;
+  /** The calls of an actor at the front of the queue, up to the first other waiter. */
+  readonly waitingCalls: () => Iterable<WaitingCall>;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
   /** The most handlers that led to one of these messages. */
@@ -74,7 +78,12 @@ interface Waiter extends Expiring {
   readonly ahead: number;
   readonly resolve: (turn: KeyTurn) => void;
   readonly fail: (error: unknown) => void;
+  /** Present for a call of an actor. */
+  readonly asCall?: WaitingCall | undefined;
 }
+
+/** What a chain needs of a waiting call. */
+export type ChainableCall = Pick<WaitingCall, "call" | "message" | "trace">;
 
 /** A key whose handler is busy with a message. */
 interface KeyQueue {
@@ -123,28 +132,75 @@ export class KeyQueues {
   }
 
   /** Waits for the turn after `tryTake` has failed. Throws if the operation ends first, or if `moved` aborts, as at a stop. */
-  async wait(
+  wait(
     message: CalledMessage,
     operation: Operation,
     moved: AbortSignal,
     position: "first" | "last" = "last",
   ): Promise<KeyTurn> {
+    return this.#wait(message, operation, moved, position) as Promise<KeyTurn>;
+  }
+
+  /** Like `wait`, but resolves to the reply if the call has joined the chain of an earlier one. Throws that chain's error too. */
+  waitOrJoin(
+    message: CalledMessage,
+    operation: Operation,
+    moved: AbortSignal,
+    chainable: ChainableCall,
+  ): Promise<KeyTurn | Uint8Array> {
+    return this.#wait(message, operation, moved, "last", chainable);
+  }
+
+  async #wait(
+    message: CalledMessage,
+    operation: Operation,
+    moved: AbortSignal,
+    position: "first" | "last",
+    chainable?: ChainableCall,
+  ): Promise<KeyTurn | Uint8Array> {
     operation.check();
     moved.throwIfAborted();
     const waiters = this.#admit(message, operation.remainingMs());
-    const { promise, resolve, reject } = Promise.withResolvers<KeyTurn>();
+    const { promise, resolve, reject } = Promise.withResolvers<KeyTurn | Uint8Array>();
     // A waiter leaves the queue at once, so it never gets a turn that it would not release.
-    const fail = (error: unknown) => {
+    const end = (error: unknown) => {
       if (waiters.delete(waiter)) reject(error);
+    };
+    // The errors of `fail` say that nothing was done, which only the end of a joined call's chain can show.
+    let joined: { deferred?: unknown } | null = null;
+    const fail = (error: unknown) => {
+      if (joined === null) end(error);
+      else joined.deferred ??= error;
     };
     const timeoutMs = operation.remainingMs();
     const since = this.clock.now();
     const deadline = since + MAX_WAIT_SHARE * timeoutMs;
     const expire = () => {
-      if (waiters.has(waiter)) fail(this.#lateError(waiter, timeoutMs));
+      if (!waiters.has(waiter)) return;
+      fail(this.#lateError(waiter, timeoutMs));
+      if (joined === null) return;
+      const why = () => this.#explainDelay(this.#queues.get(message.key) as KeyQueue, waiter);
+      operation.onEnd((reason) => {
+        if (waiters.has(waiter)) end(reason.code === "timeout" ? notDoneError(why()) : reason);
+      });
+    };
+    const asCall: WaitingCall | undefined = chainable && {
+      ...chainable,
+      remainingMs: () => (waiters.has(waiter) ? operation.remainingMs() : 0),
+      join: () => void (joined = {}),
+      settle(verdict) {
+        joined = null;
+        if (!(verdict instanceof Uint8Array)) end(verdict);
+        else if (waiters.delete(waiter)) resolve(verdict);
+      },
+      leave() {
+        const { deferred } = joined ?? {};
+        joined = null;
+        if (deferred !== undefined) end(deferred);
+      },
     };
     const ahead = position === "first" ? 1 : waiters.size + 1;
-    const waiter: Waiter = { message, since, ahead, resolve, fail, deadline, expire };
+    const waiter: Waiter = { message, since, ahead, resolve, fail, deadline, expire, asCall };
     if (position === "first") prepend(waiters, waiter);
     else waiters.add(waiter);
     // A key has at most one alarm and one queued call that wait. No share limits those, so they must not fill the limit.
@@ -152,7 +208,7 @@ export class KeyQueues {
     this.#waiting += messages;
     this.#deadlines.add(waiter);
     const { callerSignal } = operation;
-    const unfollowCaller = callerSignal && onAbort(callerSignal, () => fail(operation.ended));
+    const unfollowCaller = callerSignal && onAbort(callerSignal, () => end(operation.ended));
     const unfollowMove = onAbort(moved, () => fail(moved.reason));
     try {
       return await promise;
@@ -239,6 +295,7 @@ export class KeyQueues {
       setWork: (work) => {
         queue.work = work;
       },
+      waitingCalls: () => (queue.waiters?.size ? frontCalls(queue.waiters) : NO_CALLS),
       waitingMessages: () => queue.waiters?.size ?? 0,
       waitingDepth: () =>
         queue.waiters
@@ -333,6 +390,13 @@ export class KeyQueues {
 /** Number of the messages of the queue's prefix that are behind alarms without a slot; 0 if the queue awaits none. */
 function behindAlarms({ awaitingSlot }: KeyQueue): number {
   return awaitingSlot?.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0) ?? 0;
+}
+
+function* frontCalls(waiters: ReadonlySet<Waiter>): Generator<WaitingCall> {
+  for (const { asCall } of waiters) {
+    if (asCall === undefined) return;
+    yield asCall;
+  }
 }
 
 function prepend(waiters: Set<Waiter>, first: Waiter): void {

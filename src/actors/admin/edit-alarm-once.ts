@@ -33,6 +33,6 @@ export async function editAlarmOnce(
   return await actor.edit(writer, (rows) => {
     const { change, result } = decide(rows);
     const response = toBinary(ChangeAlarmResponseSchema, create(ChangeAlarmResponseSchema, result));
-    return { change: { ...change, call: call.recordOf(response) }, result };
+    return { change: { ...change, calls: [call.recordOf(response) ?? []].flat() }, result };
   });
 }

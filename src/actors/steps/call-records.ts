@@ -10,7 +10,7 @@ import { formatCanonical, parseCanonical } from "./canonical-json.ts";
 const MAX_REPLY_BYTES = 64 * 1024;
 /** Hashes are cut to this many characters of base64, which keeps 132 bits. */
 const HASH_LENGTH = 22;
-const MAX_CALLED_KEY_BYTES = MAX_KEY_BYTES - CALL_ROWS.length - "/".length - HASH_LENGTH;
+export const MAX_CALLED_KEY_BYTES = MAX_KEY_BYTES - CALL_ROWS.length - "/".length - HASH_LENGTH;
 
 /**
  * Matches a reply of two lines from a Python actor: the result, and a list of the fields that were never set in the

@@ -1,5 +1,5 @@
-import type { StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
-import { isRejected, rejectedError } from "../../errors.ts";
+import type { ChainedStep, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import { HedgerowError, isRejected, rejectedError } from "../../errors.ts";
 import type { RelayError } from "../../messaging/relay-error.ts";
 import {
   currentTraceHeaders,
@@ -73,7 +73,8 @@ export class HandlerCalls {
     this.#open.add(call);
     try {
       const outcome = await this.options.runner.run(request, context);
-      this.#observe(call, name, true);
+      if (outcome.chain === undefined) this.#observe(call, name, true);
+      else this.#observeChain(request, outcome.chain);
       return outcome;
     } catch (thrown) {
       if (isUncalled(thrown)) throw thrown;
@@ -84,6 +85,15 @@ export class HandlerCalls {
       throw thrown;
     } finally {
       this.#open.delete(call);
+    }
+  }
+
+  #observeChain(request: StepRequest, chain: readonly ChainedStep[]): void {
+    const { prefix, followers = [] } = request;
+    for (const [i, { durationMs, outcome, error }] of chain.entries()) {
+      const name = stepNameOf(followers[i - 1] ?? request);
+      const isKnown = outcome !== undefined || !isUnknownMethod(error);
+      this.options.durations.histogramOf(prefix, "call", name, isKnown).observe(durationMs / 1e3);
     }
   }
 
@@ -108,6 +118,11 @@ export function isUncalled(thrown: unknown): thrown is RelayError {
 /** Whether the error leaves it open that the service has the method: it has refused the call, or had no time to. */
 function mayLackMethod(thrown: unknown, ranMs: number): boolean {
   if (isRelayed(thrown, "moved", "canceled", "stopped")) return ranMs < ACCEPTED_MS;
-  if (isRelayed(thrown, "rejected")) return !isRecordedRejection(thrown.error);
-  return isRejected(thrown) && !isRecordedRejection(rejectedError(thrown));
+  return isUnknownMethod(isRelayed(thrown, "rejected") ? thrown.error : thrown);
+}
+
+/** Whether the error is one of Hedgerow's own rejections, with which no method has run. */
+function isUnknownMethod(thrown: unknown): boolean {
+  const error = isRejected(thrown) ? rejectedError(thrown) : thrown;
+  return HedgerowError.is(error, "rejected") && !isRecordedRejection(error);
 }

@@ -1,33 +1,45 @@
-// A call with an id stores its result in a record, and a retry with the same id gets that result without a step.
+// A chain is the call that has the key's turn, and the waiting calls that follow it in the same delivery and commit. A
+// lone call is a chain of one. A call with an id stores its result in a record, and a retry gets that without a step.
 import type { StepOutcome, StepRunner } from "../../api/step-runner.ts";
 import { BulkTurnstile } from "../../concurrency/bulk-turnstile.ts";
-import { HedgerowError, isRejected, rejectedError } from "../../errors.ts";
-import { checkBytes } from "../../limits.ts";
-import { handlerFailedError } from "../../messaging/handler-runner.ts";
+import { HedgerowError } from "../../errors.ts";
 import type { StepMessage } from "../../owners/key-messages.ts";
-import type { Clock } from "../../runtime/runtime.ts";
-import { SMALL_VALUE_BYTES } from "../../store/small-values.ts";
-import { storedLengthOf } from "../activities/owner/activity-change.ts";
-import { RecordedCall, type Verdict } from "./call-records.ts";
-import type { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
-import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
-import { alarmOf, namedAlarmTimesOf, PLAIN_ALARM } from "../alarms/key-alarms.ts";
-import { stateForStep, stepChangeOf } from "./key-change.ts";
-import type { StateVersions } from "./state-versions.ts";
 import {
   directWriteError,
   isRelayed,
   keyMovedError,
   noResultError,
 } from "../../owners/step-errors.ts";
-import type { StepEnd, StepMetrics } from "./step-metrics.ts";
-import type { HandlerCalls } from "./handler-calls.ts";
+import type { WaitingCall } from "../../owners/waiting-calls.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { SMALL_VALUE_BYTES } from "../../store/small-values.ts";
+import { storedLengthOf } from "../activities/owner/activity-change.ts";
+import type { DecidingAttempts } from "../alarms/attempts/deciding-attempts.ts";
+import type { DueAlarms } from "../alarms/attempts/due-alarms.ts";
+import { alarmOf, namedAlarmTimesOf, PLAIN_ALARM } from "../alarms/key-alarms.ts";
 import type { StoredAlarm } from "../alarms/stored-alarm.ts";
+import { MAX_CALLED_KEY_BYTES, type Verdict } from "./call-records.ts";
+import { chainChangeOf } from "./chain-change.ts";
+import { ChainPlanner } from "./chain-planner.ts";
+import {
+  type ChainLink,
+  endOfStep,
+  followerOf,
+  linkOf,
+  type RanLink,
+  ranLinkOf,
+  thrownVerdictOf,
+} from "./chained-calls.ts";
+import type { HandlerCalls } from "./handler-calls.ts";
+import { stateForStep } from "./key-change.ts";
+import type { StateVersions } from "./state-versions.ts";
+import type { StepEnd, StepMetrics } from "./step-metrics.ts";
 import type { KeyChange, StoredKey, StoredKeys } from "./stored-keys.ts";
+import { exceeds } from "../../limits.ts";
 
 /**
- * Maximum runs of one message's handler. It runs again if another writer has changed the key meanwhile, so a handler
- * that puts its own key would otherwise run for ever.
+ * Maximum runs of one message's handler after conflicts. It runs again if another writer has changed the key meanwhile, so
+ * a handler that puts its own key would otherwise run for ever.
  */
 const MAX_RUNS = 3;
 /**
@@ -48,9 +60,22 @@ export interface MessageStepsOptions {
   readonly metrics: StepMetrics;
 }
 
-/** Runs the step of a message: loads the key, calls the handler, commits, and only then replies. */
+/** One run of a chain. */
+interface ChainRun {
+  readonly prefix: string;
+  readonly message: StepMessage;
+  readonly stored: StoredKey;
+  /** The time after which `stored` must have been current for the first call's reply. */
+  readonly since: number;
+}
+
+/** The first call's verdict, or why it must run again: another writer has replaced the rows, or its chain has failed as a whole. */
+type RunEnd = Verdict | "conflict" | "alone";
+
+/** Runs the chain of a message: loads the key, calls the handlers, commits, and only then replies. */
 export class MessageSteps {
   readonly #turnstile: BulkTurnstile;
+  readonly #planner = new ChainPlanner();
 
   constructor(private readonly options: MessageStepsOptions) {
     this.#turnstile = new BulkTurnstile(options.clock);
@@ -59,30 +84,31 @@ export class MessageSteps {
   /** Returns the reply. Throws the error for the sender. The caller has the key's turn. */
   async handle(prefix: string, message: StepMessage): Promise<Uint8Array> {
     const { keys, metrics } = this.options;
-    const { context, sender, arrivedAt, callId, data, memory } = message;
-    let verdict: Verdict | null = null;
+    const { context, sender, call, memory } = message;
+    let end: RunEnd = "alone";
     try {
-      const call = callId && new RecordedCall(context.key, callId, data);
+      const head = linkOf(context.key, call);
       // The message is encoded again for its handler. A call's record may be as large as a state.
-      const waiting = memory.reserve(prefix, data.length + (call ? SMALL_VALUE_BYTES : 0));
+      const waiting = memory.reserve(
+        prefix,
+        call.data.length + (call.callId ? SMALL_VALUE_BYTES : 0),
+      );
       if (waiting !== undefined) await this.#awaitMemory(message, waiting);
-      for (let runs = 0; verdict === null && runs < MAX_RUNS; runs++) {
-        const cached = runs === 0 ? keys.cached(context, memory) : null;
+      for (let conflicts = 0; typeof end === "string" && conflicts < MAX_RUNS;) {
+        const cached = conflicts === 0 ? keys.cached(context, memory) : null;
         if (cached === null) message.enterStage("read");
         const stored = cached ?? (await keys.load(context, memory));
-        // Read the call's record after the state. An import of exported keys writes the records first, so a step that
-        // sees an imported state also sees its records, and does not run a recorded call again.
-        if (call !== undefined) verdict = await this.#recordedVerdictOf(message, call);
-        const since = cached === null ? -Infinity : arrivedAt;
-        verdict ??= await this.#step(prefix, message, call, stored, since);
+        const since = cached === null ? -Infinity : call.arrivedAt;
+        end = await this.#runChain({ prefix, message, stored, since }, head);
+        if (end === "conflict") conflicts++;
       }
     } catch (error) {
       keys.forget(context.key);
       metrics.messages[endOf(error, sender)]++;
       throw error;
     }
-    if (verdict instanceof Uint8Array) return verdict;
-    throw verdict ?? directWriteError(context.key, "conflict");
+    if (end instanceof Uint8Array) return end;
+    throw typeof end === "string" ? directWriteError(context.key, "conflict") : end;
   }
 
   /** Takes the wait off the time that the handler is given. */
@@ -93,73 +119,207 @@ export class MessageSteps {
     Object.assign(context, { timeoutMs: deadline - clock.now() });
   }
 
-  /** The result of an earlier call with the same id; null if there is none. */
-  async #recordedVerdictOf(message: StepMessage, call: RecordedCall): Promise<Verdict | null> {
+  /** The followers that get no verdict here wait again, at the front of the queue. */
+  async #runChain(run: ChainRun, head: ChainLink): Promise<RunEnd> {
+    const { prefix, message, stored } = run;
+    const followers = this.#followersOf(run);
+    for (const follower of followers) follower.join();
+    try {
+      let links = [head, ...followers.map((each) => linkOf(message.context.key, each.call, each))];
+      // Read the records after the state. An import of exported keys writes the records first, so a step that
+      // sees an imported state also sees its records, and does not run a recorded call again.
+      if (links.some(({ recorded }) => recorded !== undefined)) {
+        const verdicts = await this.#readVerdicts(message, links);
+        for (const [i, verdict] of verdicts.entries())
+          if (verdict) links[i]?.waiting?.settle(verdict);
+        if (verdicts[0]) return verdicts[0];
+        links = links.filter((_, i) => verdicts[i] === null);
+      }
+      const messageBytes = links.reduce((sum, { call }) => sum + call.data.length, 0);
+      message.memory.countOther(messageBytes);
+      const bytes = messageBytes + (stored.state.value?.length ?? 0);
+      if (bytes > BULK_STEP_BYTES) await this.#turnstile.pass(bytes);
+      checkWanted(message);
+      if (this.options.dueAlarms.runBefore(message, prefix, stored)) return IGNORED_REPLY;
+      const ends = await this.#callHandlers(run, links);
+      return ends === "alone" ? ends : await this.#storeChain(run, links, ends);
+    } finally {
+      for (const follower of followers) follower.leave();
+    }
+  }
+
+  #followersOf({ prefix, message, stored }: ChainRun): readonly WaitingCall[] {
+    const followers = this.#planner.followersOf(prefix, message);
+    if (followers.length === 0) return followers;
+    // A call with an id would fail for such a key, and each call gives way to the alarms that were due at its arrival.
+    const isLong = exceeds(message.context.key, MAX_CALLED_KEY_BYTES);
+    return isLong || this.options.dueAlarms.precedesNewMessage(stored) ? [] : followers;
+  }
+
+  /** For each call, the result of an earlier call with its id, or the error if that had other data; else null. */
+  #readVerdicts(message: StepMessage, links: readonly ChainLink[]): Promise<(Verdict | null)[]> {
     const { keys, metrics } = this.options;
     message.enterStage("read");
-    const record = await keys.readCall(message.context, call.row, message.memory);
-    message.memory.countOther(message.data.length);
-    if (record === null) return null;
-    const verdict = call.verdictIn(record);
-    metrics.repeatedCalls++;
+    const read = async ({ recorded, waiting }: ChainLink) => {
+      const record =
+        recorded && (await keys.readCall(message.context, recorded.row, message.memory));
+      if (recorded === undefined || typeof record !== "string") return null;
+      try {
+        const verdict = recorded.verdictIn(record);
+        metrics.repeatedCalls++;
+        return verdict;
+      } catch (error) {
+        if (waiting === undefined) throw error;
+        metrics.messages.failed++;
+        return HedgerowError.from(error);
+      }
+    };
+    return Promise.all(links.map(read));
+  }
+
+  /**
+   * Returns the outcome or the error of each call that has run. Throws if no handler was reached, a lone one gave no
+   * result, the key has moved, or the first call's sender has stopped waiting.
+   */
+  async #callHandlers(
+    { prefix, message, stored }: ChainRun,
+    links: readonly ChainLink[],
+  ): Promise<(StepOutcome | HedgerowError)[] | "alone"> {
+    const { clock, versions, deciding, handlerCalls } = this.options;
+    const { call, context } = message;
+    message.enterStage("handler");
+    const refusal = versions.refusalOf(prefix, context.key, stored.state.value);
+    if (refusal !== null) return [refusal];
+    // The gate blocks messages while an alarm or queued call that is suspected of crashing its process runs alone. A
+    // message from the handler of any alarm or queued call skips the gate, since the suspect itself may be waiting
+    // for the reply.
+    const entered = message.isFromAlarm ? null : deciding.messages.enter();
+    using _ = entered instanceof Promise ? await entered : entered;
+    if (entered instanceof Promise) checkWanted(message);
+    const request = {
+      prefix,
+      state: stateForStep(context.key, stored),
+      data: call.data,
+      followers:
+        links.length === 1
+          ? undefined
+          : links.flatMap(({ waiting }) => (waiting ? followerOf(waiting) : [])),
+      alarmAt: stored.alarm.value?.at ?? null,
+      namedAlarmTimes: namedAlarmTimesOf(stored),
+      timeMs: Math.floor(clock.wallMicros() / 1e3),
+      setLostWorkerCheck: message.setLostWorkerCheck,
+    };
+    const sentAt = clock.now();
+    let end: StepOutcome | HedgerowError;
+    try {
+      end = await handlerCalls.run(request, context);
+    } catch (thrown) {
+      // Leave before `checkWanted`, which would report `moved` for a dead process. The sender would then retry at the
+      // next owner, and a message that has killed this process would kill that one too.
+      if (isRelayed(thrown, "outcome_unknown")) {
+        deciding.onUnended();
+        const crash = noResultError(context.key, thrown.error);
+        if (links.length === 1) throw crash;
+        for (const link of links) Object.assign(link.call, { runsAlone: true, crash });
+        return "alone";
+      }
+      end = thrownVerdictOf(thrown);
+    }
+    checkWanted(message);
+    if (end instanceof HedgerowError && end.code !== "rejected" && end.code !== "handler_failed")
+      throw end;
+    const { chain, traceparent } = end instanceof HedgerowError ? {} : end;
+    if (chain === undefined) {
+      this.#planner.onLoneCall(prefix, call.data, clock.now() - sentAt);
+      if (links.length > 1) this.#planner.onIgnoredFollowers(context.key);
+      return [end];
+    }
+    this.#planner.onChain(
+      prefix,
+      context.key,
+      links.map((link) => link.call.data),
+      chain,
+    );
+    return chain.map((step, i) => endOfStep(step, links[i] as ChainLink, traceparent));
+  }
+
+  /** Commits the changes of the calls that have run, and gives the followers among them their verdicts. */
+  async #storeChain(
+    run: ChainRun,
+    links: readonly ChainLink[],
+    ends: readonly (StepOutcome | HedgerowError)[],
+  ): Promise<RunEnd> {
+    const { metrics } = this.options;
+    const used = links.slice(0, ends.length);
+    let ran: RanLink[];
+    let stepEnd: StepEnd;
+    try {
+      ran = used.map((link, i) => ranLinkOf(link, ends[i] as StepOutcome | HedgerowError));
+      stepEnd = await this.#commit(run, ran);
+    } catch (error) {
+      if (HedgerowError.is(error, "outcome_unknown")) {
+        for (const { waiting } of used) waiting?.settle(error);
+        metrics.messages.unknown += used.length - 1;
+      } else if (
+        used.length > 1 &&
+        HedgerowError.is(error, "handler_failed", "too_large", "invalid_argument")
+      ) {
+        // One step is invalid, and the later ones have built on it.
+        for (const { call } of used) call.runsAlone = true;
+        metrics.messages.discarded += used.length;
+        return "alone";
+      }
+      throw error;
+    }
+    if (stepEnd === "discarded") {
+      metrics.messages.discarded += ran.length;
+      return "conflict";
+    }
+    for (const { waiting, verdict } of ran) {
+      waiting?.settle(verdict);
+      if (verdict instanceof Uint8Array) metrics.messages[stepEnd]++;
+      else if (verdict.code === "rejected") metrics.messages.rejected++;
+      else if (waiting !== undefined) metrics.messages.failed++;
+    }
+    const { verdict } = ran[0] as RanLink;
+    if (verdict instanceof HedgerowError && verdict.code !== "rejected") throw verdict;
     return verdict;
   }
 
   /**
-   * Runs the handler once, and commits its changes. Returns null if another writer has replaced `stored`. A step that
-   * commits nothing checks instead that `stored` was still current after the time `since`, so no reply rests on a
-   * stale cache.
+   * Returns "discarded" if another writer has replaced `stored`. A chain that commits nothing checks instead that `stored`
+   * was still current after its last call had arrived, so no verdict rests on a stale cache.
    */
-  async #step(
-    prefix: string,
-    message: StepMessage,
-    call: RecordedCall | undefined,
-    stored: StoredKey,
-    since: number,
-  ): Promise<Verdict | null> {
-    const { clock, keys, runner, versions, dueAlarms, metrics } = this.options;
-    const { context, maxReplyBytes, enterStage } = message;
-    const bytes = message.data.length + (stored.state.value?.length ?? 0);
-    if (bytes > BULK_STEP_BYTES) await this.#turnstile.pass(bytes);
-    checkWanted(message);
-    if (dueAlarms.runBefore(message, prefix, stored)) return IGNORED_REPLY;
-    enterStage("handler");
-    const outcome =
-      versions.refusalOf(prefix, context.key, stored.state.value) ??
-      (await this.#callHandler(prefix, message, stored));
-    const verdict = outcome instanceof HedgerowError ? outcome : outcome.reply;
-    const record = call?.recordOf(verdict);
-    let end: StepEnd;
-    if (outcome instanceof HedgerowError && record !== undefined) {
-      enterStage("commit");
-      end = (await keys.commit(context, stored, { call: record })) ? "rejected" : "discarded";
-    } else if (outcome instanceof HedgerowError) {
-      enterStage("read");
-      const isCurrent = await keys.isCurrentAfter(context, stored, since);
-      if (isCurrent && outcome.code !== "rejected") throw outcome;
-      end = isCurrent ? "rejected" : "discarded";
-    } else {
-      checkBytes("reply", outcome.reply, maxReplyBytes);
-      const refusal = message.memory.countResult(outcome.reply.length, storedLengthOf(outcome));
+  async #commit(
+    { prefix, message, stored, since }: ChainRun,
+    ran: readonly RanLink[],
+  ): Promise<StepEnd> {
+    const { clock, keys, runner, versions } = this.options;
+    const { context, memory, enterStage } = message;
+    const outcomes = ran.flatMap(({ outcome }) => outcome ?? []);
+    if (outcomes.length > 0) {
+      const replyBytes = outcomes.reduce((sum, { reply }) => sum + reply.length, 0);
+      const storedBytes = outcomes.reduce((sum, outcome) => sum + storedLengthOf(outcome), 0);
+      const refusal = memory.countResult(replyBytes, storedBytes);
       if (refusal !== null) throw refusal;
-      const now = clock.wallMicros() / 1e3;
-      const own = stepChangeOf(runner, { prefix, key: context.key, stored }, outcome, now);
-      const change = record === undefined ? own : { ...own, call: record };
-      versions.checkNewState(prefix, context.key, outcome);
-      enterStage(change === null ? "read" : "commit");
-      if (change !== null) end = await this.#commit(message, stored, change);
-      else end = (await keys.isCurrentAfter(context, stored, since)) ? "unchanged" : "discarded";
     }
-    metrics.messages[end]++;
-    return end === "discarded" ? null : verdict;
-  }
-
-  async #commit({ context }: StepMessage, stored: StoredKey, change: KeyChange): Promise<StepEnd> {
-    if (!(await this.options.keys.commit(context, stored, change))) return "discarded";
+    const step = { prefix, key: context.key, stored };
+    const own = chainChangeOf(runner, step, outcomes, clock.wallMicros() / 1e3);
+    for (const outcome of outcomes) versions.checkNewState(prefix, context.key, outcome);
+    const calls = ran.flatMap(({ record }) => record ?? []);
+    const change: KeyChange | null = calls.length === 0 ? own : { ...own, calls };
+    enterStage(change === null ? "read" : "commit");
+    if (change === null) {
+      const lastArrival = ran.reduce(
+        (at, { call, waiting }) => (waiting ? Math.max(at, call.arrivedAt) : at),
+        since,
+      );
+      return (await keys.isCurrentAfter(context, stored, lastArrival)) ? "unchanged" : "discarded";
+    }
+    if (!(await keys.commit(context, stored, change))) return "discarded";
     if (change.alarm) this.#countIfRestarted(alarmOf(stored, PLAIN_ALARM), change.alarm);
-    if (change.named)
-      for (const [name, alarm] of change.named)
-        this.#countIfRestarted(alarmOf(stored, name), alarm);
+    for (const [name, alarm] of change.named ?? [])
+      this.#countIfRestarted(alarmOf(stored, name), alarm);
     return "stored";
   }
 
@@ -167,53 +327,6 @@ export class MessageSteps {
     const { clock, metrics } = this.options;
     const hadFailed = before !== null && before.at === undefined;
     if (hadFailed && at <= Math.ceil(clock.wallMicros() / 1e3)) metrics.restartedAlarms++;
-  }
-
-  /**
-   * Returns the handler's outcome, or the error of its rejection or failure. Throws if the handler was not reached or
-   * gave no result, the key has moved, or the sender has stopped waiting.
-   */
-  async #callHandler(
-    prefix: string,
-    message: StepMessage,
-    stored: StoredKey,
-  ): Promise<StepOutcome | HedgerowError> {
-    const { deciding } = this.options;
-    const { data, context } = message;
-    // The gate blocks messages while an alarm or queued call that is suspected of crashing its process runs alone. A
-    // message from the handler of any alarm or queued call skips the gate, since the suspect itself may be waiting
-    // for the reply.
-    const entered = message.isFromAlarm ? null : deciding.messages.enter();
-    using _ = entered instanceof Promise ? await entered : entered;
-    if (entered instanceof Promise) checkWanted(message);
-    const state = stateForStep(context.key, stored);
-    const timeMs = Math.floor(this.options.clock.wallMicros() / 1e3);
-    const alarmAt = stored.alarm.value?.at ?? null;
-    const request = {
-      prefix,
-      state,
-      data,
-      alarmAt,
-      namedAlarmTimes: namedAlarmTimesOf(stored),
-      timeMs,
-      setLostWorkerCheck: message.setLostWorkerCheck,
-    };
-    let outcome: StepOutcome | HedgerowError;
-    try {
-      outcome = await this.options.handlerCalls.run(request, context);
-    } catch (thrown) {
-      // Throw before `checkWanted`, which would report `moved` for a dead process. The sender would then retry at the
-      // next owner, and a message that has killed this process would kill that one too.
-      if (isRelayed(thrown, "outcome_unknown")) {
-        deciding.onUnended();
-        throw noResultError(context.key, thrown.error);
-      }
-      outcome = isRejected(thrown) ? rejectedError(thrown) : handlerFailedError(thrown);
-    }
-    checkWanted(message);
-    if (!(outcome instanceof HedgerowError)) return outcome;
-    if (outcome.code === "rejected" || outcome.code === "handler_failed") return outcome;
-    throw outcome;
   }
 }
 

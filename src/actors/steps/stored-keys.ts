@@ -87,7 +87,7 @@ export interface KeyChange {
   readonly state?: string | null | undefined;
   readonly alarm?: StoredAlarm | null | undefined;
   readonly named?: NamedAlarms | null | undefined;
-  readonly call?: CallRecord | undefined;
+  readonly calls?: readonly CallRecord[] | undefined;
   /** The commit derives the marker in `named` from this. */
   readonly activities?: ActivityChange | undefined;
   /** Id of a queued call that the commit deletes from the queue. The commit fails if the call no longer waits there. */
@@ -403,7 +403,7 @@ type Conditions = NonNullable<Transaction["if"]>;
 
 export function transactionOf(
   key: string,
-  { state, alarm, named, call }: KeyChange,
+  { state, alarm, named, calls = [] }: KeyChange,
   conditions: Conditions,
 ): Transaction {
   const put: { key: string; value: string }[] = [];
@@ -415,7 +415,7 @@ export function transactionOf(
   if (named === null) deleted.push(NAMED_ALARM_ROWS + key);
   else if (named !== undefined)
     put.push({ key: NAMED_ALARM_ROWS + key, value: formatNamedAlarms(named) });
-  if (call !== undefined) put.push(call);
+  put.push(...calls);
   return { if: conditions, put, delete: deleted };
 }
 

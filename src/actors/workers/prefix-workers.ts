@@ -71,6 +71,12 @@ export class PrefixWorkers {
     this.#methodsDiffer = new Set(methodLists.map(joinedNames)).size > 1;
   }
 
+  /** Whether the group may run this call in another's chain. A call of a method that it lacks may fit another group. */
+  mayFollow({ handlers }: WorkerGroup, data: Uint8Array): boolean {
+    const method = this.#methodsDiffer ? methodOf(data) : undefined;
+    return typeof method !== "string" || handlers.methods(this.prefix)?.has(method) === true;
+  }
+
   /** The groups that can run the step. A group without the called method fits only if no worker has that method. */
   fitting({ state, data, alarmName, endedActivity: ended }: StepRequest): readonly WorkerGroup[] {
     const { prefix } = this;

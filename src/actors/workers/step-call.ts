@@ -1,5 +1,6 @@
 // What an owner and a home exchange for one step. They use the same types if both are one node.
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { WireFollower } from "../../attach/chain-results.ts";
 import type { Rejection } from "../../errors.ts";
 import type { StepInputSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type {
@@ -21,9 +22,10 @@ export type SlotWait = Fields<MessageWait>;
 
 export interface StepCall extends Omit<
   Fields<RunStepRequest>,
-  "step" | "asAttempt" | "messageWait"
+  "step" | "asAttempt" | "messageWait" | "followers"
 > {
   readonly step: MessageInitShape<typeof StepInputSchema> & { readonly prefix: string };
+  readonly followers: WireFollower[];
   readonly asAttempt?: Fields<StepAttempt> | undefined;
   readonly messageWait?: SlotWait | undefined;
 }

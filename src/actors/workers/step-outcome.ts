@@ -1,9 +1,8 @@
 import type { OwnedKey } from "../../api/owners.ts";
 import type { StepOutcome, StepRequest } from "../../api/step-runner.ts";
 import { failureText } from "../../attach/handler-failures.ts";
-import { thrownOf } from "../../attach/message-relay.ts";
+import { outcomeOfChain, outcomeOfChange, thrownOf } from "../../attach/chain-results.ts";
 import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
-import { outcomeOfChange } from "../../attach/step-relay.ts";
 import { HedgerowError, Rejected, rejectedError } from "../../errors.ts";
 import { RunStepEnd } from "../../gen/hedgerow/v1/workers_pb.ts";
 import {
@@ -18,10 +17,19 @@ const NO_REPLY = new Uint8Array();
 
 /** Returns the outcome of a step that a worker with these `handlers` may have begun, or throws the error for its end. */
 export function stepOutcomeOf(
-  { end, reply = NO_REPLY, change, rejection, failure = "", process: worker = "" }: StepResult,
+  {
+    end,
+    reply = NO_REPLY,
+    change,
+    chain = [],
+    rejection,
+    failure = "",
+    process: worker = "",
+  }: StepResult,
   { prefix, data, attempt, endedActivity }: StepRequest,
   owned: OwnedKey,
   handlers: ProcessStateHandlers,
+  followers: number,
 ): StepOutcome {
   if (!end) {
     const version = handlers.versionOf(prefix) ?? 1;
@@ -30,6 +38,7 @@ export function stepOutcomeOf(
       namedAlarms: handlers.namedAlarms(prefix),
       activities: handlers.activities(prefix),
     };
+    if (chain.length > 0) return outcomeOfChain(chain, followers + 1, declared);
     return Object.assign(outcomeOfChange(reply, change), { declared });
   }
   if (rejection !== undefined) {

@@ -1,6 +1,6 @@
 import type { Attachment } from "../../attach/attachment.ts";
 import type { HandlerFailures } from "../../attach/handler-failures.ts";
-import { stepLengthOf } from "../../attach/outbox.ts";
+import { followersBytesOf, stepLengthOf } from "../../attach/outbox.ts";
 import type { StateHandler } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { RunStepEnd, WorkerService } from "../../gen/hedgerow/v1/workers_pb.ts";
 import type { ActorMemory } from "../../owners/actor-memory.ts";
@@ -150,11 +150,11 @@ export class WorkerHome {
   }
 
   /** Throws `overloaded`. All owners may send their steps here, and a state is held as it came and decoded. */
-  #admit({ step, data, callers, timeoutMs }: StepCall): Disposable {
+  #admit({ step, data, followers, callers, timeoutMs }: StepCall): Disposable {
     const { prefix } = step;
     const { memory } = this.options;
     const service = memory.serviceOf(prefix);
-    const bytes = STEP_BYTES + data.length + 2 * stepLengthOf(step);
+    const bytes = STEP_BYTES + data.length + 2 * stepLengthOf(step) + followersBytesOf(followers);
     return memory.workers.enter({ service, prefix, depth: depthIn(callers), bytes, timeoutMs });
   }
 

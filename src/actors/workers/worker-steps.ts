@@ -7,6 +7,7 @@ import type {
   StepRequest,
   StepRunner,
 } from "../../api/step-runner.ts";
+import { wireFollowersOf } from "../../attach/chain-results.ts";
 import { MAX_WAIT_SHARE } from "../../attach/process-waiters.ts";
 import { stepInputOf } from "../../attach/step-relay.ts";
 import { HedgerowError } from "../../errors.ts";
@@ -171,12 +172,12 @@ export class WorkerSteps implements StepRunner {
     const share = { home, prefix: request.prefix, depth: currentDepth() };
     if (homes.full.has(share)) await this.#awaitHome(step, share);
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
-    const call = this.#callOf(step, worker.id, slotWaitMs);
+    const call = this.#callOf(step, worker, slotWaitMs);
     if (untried === null) this.#recordFullWorkers(step);
     const result = await homes.run(home, call, signal, request);
     const isBusy = result?.end === RunStepEnd.BUSY;
     if (result !== null && !isBusy && result.end !== RunStepEnd.SKIPPED)
-      return stepOutcomeOf(result, request, context, handlers);
+      return stepOutcomeOf(result, request, context, handlers, call.followers.length);
     if (isBusy) step.reachedLimit = result.reachedLimit ?? "";
     step.tried ??= new Set();
     if (untried === null) {
@@ -193,8 +194,8 @@ export class WorkerSteps implements StepRunner {
   }
 
   /** Restarts the timeout of an attempt, which pays only for its own handler. */
-  #callOf(step: PendingStep, worker: number, waitMs: number): StepCall {
-    const { runtime, self, stepLeases } = this.options;
+  #callOf(step: PendingStep, worker: ChosenWorker, waitMs: number): StepCall {
+    const { runtime, self, stepLeases, directory } = this.options;
     const { request, context } = step;
     const { attempt } = request;
     const waitedMs = step.tried === null ? 0 : runtime.clock.now() - step.beganAt;
@@ -205,9 +206,13 @@ export class WorkerSteps implements StepRunner {
     return {
       owner: self,
       run: stepLeases.newRun(),
-      worker,
+      worker: worker.id,
       key: context.key,
       data: request.data ?? NO_MESSAGE,
+      // A step that waits at the home has none, since their senders may leave meanwhile.
+      followers: wireFollowersOf(waitMs > 0 ? [] : request.followers, ({ data }) =>
+        directory.workersOf(request.prefix).mayFollow(worker.group, data),
+      ),
       id: context.id,
       attempt: context.attempt,
       from: context.from,

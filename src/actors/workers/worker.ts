@@ -1,3 +1,4 @@
+import { chainFailuresOf } from "../../attach/chain-results.ts";
 import type { Attachment } from "../../attach/attachment.ts";
 import { stopsInOrder } from "../../attach/crash-history.ts";
 import { MIN_CLOCK_RATE } from "../../attach/grant-ledger.ts";
@@ -6,6 +7,7 @@ import { CLOSING_MS, MAX_ABANDONED_BYTES } from "../../attach/message-relay.ts";
 import type { DeliveryOutcome } from "../../attach/outbox.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
 import {
+  type ChainedResult,
   DeliveryKind,
   type RenewAttachmentRequest,
   type StepChange,
@@ -208,6 +210,7 @@ export class Worker {
       tracestate,
       ownerToken: NO_FENCE,
       step,
+      followers: call.followers,
       shard,
     };
     const deadline = this.options.clock.now() + call.timeoutMs;
@@ -236,6 +239,7 @@ export class Worker {
     const crash = wasAlone ? RunStepEnd.CRASHED_ALONE : RunStepEnd.CRASHED;
     switch (outcome.case) {
       case "reply":
+        if (outcome.chain !== undefined) return this.#resultOfChain(key, outcome.chain);
         if (!call.storesActivities && hasActivities(outcome.change)) return OLD_OWNER;
         return { reply: outcome.value, ...(outcome.change && { change: outcome.change }) };
       case "rejection":
@@ -252,6 +256,13 @@ export class Worker {
       case "failure":
         return await this.#resultOfFailure(delivered, outcome, crash);
     }
+  }
+
+  #resultOfChain(key: string, chain: readonly ChainedResult[]): StepResult {
+    const { process } = this.attachment;
+    for (const error of chainFailuresOf(chain))
+      this.options.handlerFailures.add({ kind: "key", process, key, isStep: true, error });
+    return { chain: [...chain] };
   }
 
   /** Whether the worker has applied no response since a pause of the home, and so may have given the home up. */

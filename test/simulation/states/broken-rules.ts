@@ -205,8 +205,8 @@ export function ignoreCallIds(): Disposable {
 
 /** An owner commits a call's result first, and its step afterwards. */
 export function recordCallsFirst(): Disposable {
-  return changeCommits(async (commit, owned, stored, { call, ...change }, checked) => {
-    const first = call === undefined ? stored : await commit(owned, stored, { call });
+  return changeCommits(async (commit, owned, stored, { calls, ...change }, checked) => {
+    const first = calls === undefined ? stored : await commit(owned, stored, { calls });
     return first && (await commit(owned, first, change, checked));
   });
 }

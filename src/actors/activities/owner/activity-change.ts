@@ -42,11 +42,13 @@ export interface ActivityStep {
   };
   /** The activity whose `done` or `failed` the step is. */
   readonly ended?: EndingRow | undefined;
+  /** Whether an earlier step of its chain has started an activity. */
+  readonly followsStarts?: boolean | undefined;
 }
 
 /** The change of a valid outcome; undefined if it has none. A deletion wins over starts and cancellations. */
 export function activityChangeOf(
-  { stored, ended }: ActivityStep,
+  { stored, ended, followsStarts }: ActivityStep,
   outcome: StepOutcome,
   now: number,
 ): ActivityChange | undefined {
@@ -54,7 +56,7 @@ export function activityChangeOf(
   const { startedActivities: started = [], canceledActivities = [] } = outcome.delete
     ? {}
     : outcome;
-  const mayHaveAny = started.length > 0 || markerOf(stored.named?.value) !== null;
+  const mayHaveAny = started.length > 0 || followsStarts || markerOf(stored.named?.value) !== null;
   const canceled = new Set(mayHaveAny ? canceledActivities.filter(isActivityId) : []);
   if (ended !== undefined) canceled.delete(ended.id);
   else if (started.length === 0 && canceled.size === 0) return undefined;

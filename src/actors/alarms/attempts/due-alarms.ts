@@ -6,7 +6,7 @@ import type { Clock } from "../../../runtime/runtime.ts";
 import { type RestoreHold, restoreHoldError } from "../../../store/restore-hold.ts";
 import type { AlarmAttempts } from "./alarm-attempts.ts";
 import { pendingAlarmsOf } from "../key-alarms.ts";
-import { FIRST_PAUSE_MS } from "../stored-alarm.ts";
+import { FIRST_PAUSE_MS, type StoredAlarm } from "../stored-alarm.ts";
 import type { StoredKey } from "../../steps/stored-keys.ts";
 
 /**
@@ -37,11 +37,19 @@ export class DueAlarms {
    * reached the handler, so the message must not overtake the alarm. Throws `no_handler` if a due alarm is held.
    */
   runBefore(message: StepMessage, prefix: string, stored: StoredKey): boolean {
-    const { giveWay, arrivedAt, context } = message;
+    const { giveWay, call, context } = message;
     if (giveWay === null) return false;
-    const due = this.#dueNames(context.key, stored, arrivedAt);
+    const due = this.#dueNames(context.key, stored, call.arrivedAt);
     if (due.length > 0) giveWay((turn) => this.#attemptEach(prefix, turn, due));
     return due.length > 0;
+  }
+
+  /** Whether a message that arrives now would have to wait for one of the key's alarms. */
+  precedesNewMessage(stored: StoredKey): boolean {
+    const now = this.options.clock.wallMicros() / 1e3;
+    return pendingAlarmsOf(stored).some(
+      ({ at, alarm }) => at - now <= (isInterrupted(alarm) ? MAX_RETRY_WAIT_MS : 0),
+    );
   }
 
   /**
@@ -62,8 +70,7 @@ export class DueAlarms {
     const due: string[] = [];
     for (const { name, at, alarm } of pendingAlarmsOf(stored)) {
       const dueInMs = at - clock.wallMicros() / 1e3;
-      const isInterrupted = alarm.attempts === 1 && alarm.unended === 1;
-      if (dueInMs > (isInterrupted ? MAX_RETRY_WAIT_MS : arrivedAt - clock.now())) continue;
+      if (dueInMs > (isInterrupted(alarm) ? MAX_RETRY_WAIT_MS : arrivedAt - clock.now())) continue;
       if (restoreHold.isHeld)
         throw restoreHoldError(
           `sendToOwner: not started, the due alarm of ${JSON.stringify(key)} must run first, but waits`,
@@ -115,6 +122,10 @@ export class DueAlarms {
     if (isTakenBack) cause ??= NOT_CALLED;
     return cause === null ? null : alarmFirstError(key, cause);
   }
+}
+
+function isInterrupted({ attempts, unended }: StoredAlarm): boolean {
+  return attempts === 1 && unended === 1;
 }
 
 /**

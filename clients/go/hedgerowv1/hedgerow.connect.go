@@ -638,6 +638,9 @@ type HedgerowServiceClient interface {
 	// stops, or whose tokens change, finishes the calls that have started.
 	BatchReads(context.Context, *BatchReadsRequest) (*connect.ServerStreamForClient[BatchReadsResponse], error)
 	// Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+	//
+	// Since 0.12.0 it also carries SendToOwner and SendToOwnerOnce, whose results may take as long as their handlers. So give
+	// them batches of their own. A node of 0.11.0 responds to each with `send_alone`.
 	BatchWrites(context.Context, *BatchWritesRequest) (*connect.ServerStreamForClient[BatchWritesResponse], error)
 	// Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
 	// BatchReads.
@@ -2108,6 +2111,9 @@ type HedgerowServiceHandler interface {
 	// stops, or whose tokens change, finishes the calls that have started.
 	BatchReads(context.Context, *BatchReadsRequest, *connect.ServerStream[BatchReadsResponse]) error
 	// Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+	//
+	// Since 0.12.0 it also carries SendToOwner and SendToOwnerOnce, whose results may take as long as their handlers. So give
+	// them batches of their own. A node of 0.11.0 responds to each with `send_alone`.
 	BatchWrites(context.Context, *BatchWritesRequest, *connect.ServerStream[BatchWritesResponse]) error
 	// Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
 	// BatchReads.

@@ -654,6 +654,9 @@ class HedgerowService(Protocol):
     def batch_writes(self, request: BatchWritesRequest, ctx: RequestContext[BatchWritesRequest, BatchWritesResponse], /) -> AsyncIterator[BatchWritesResponse]:
         """
         Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+
+        Since 0.12.0 it also carries SendToOwner and SendToOwnerOnce, whose results may take as long as their handlers. So give
+        them batches of their own. A node of 0.11.0 responds to each with `send_alone`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1762,6 +1765,9 @@ class HedgerowServiceClient(ConnectClient, service=HedgerowService):
         ) -> AsyncIterator[BatchWritesResponse]:
             """
             Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+
+            Since 0.12.0 it also carries SendToOwner and SendToOwnerOnce, whose results may take as long as their handlers. So give
+            them batches of their own. A node of 0.11.0 responds to each with `send_alone`.
             """
             ...
 
@@ -2496,6 +2502,9 @@ class HedgerowServiceSync(Protocol):
     def batch_writes(self, request: BatchWritesRequest, ctx: RequestContext[BatchWritesRequest, BatchWritesResponse], /) -> Iterator[BatchWritesResponse]:
         """
         Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+
+        Since 0.12.0 it also carries SendToOwner and SendToOwnerOnce, whose results may take as long as their handlers. So give
+        them batches of their own. A node of 0.11.0 responds to each with `send_alone`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3598,6 +3607,9 @@ class HedgerowServiceClientSync(ConnectClientSync, service=HedgerowServiceSync):
         ) -> Iterator[BatchWritesResponse]:
             """
             Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+
+            Since 0.12.0 it also carries SendToOwner and SendToOwnerOnce, whose results may take as long as their handlers. So give
+            them batches of their own. A node of 0.11.0 responds to each with `send_alone`.
             """
             ...
 

@@ -15,6 +15,8 @@ interface ProgramSdk {
 
 /** All copies of `@opentelemetry/api` 1.x in a process share the registered parts under this key. */
 const REGISTRY = Symbol.for("opentelemetry.js.api.1");
+/** The key of the active span in a context. */
+const SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 
 /**
  * Undefined if the program has registered nothing. Reads the API's registry directly: a program without tracing then
@@ -34,4 +36,11 @@ export function inProgramTrace<T>({ traceparent, tracestate }: TraceHeaders, run
   };
   const parent = propagation.extract(context.active(), { traceparent, tracestate }, getter);
   return context.with(parent, run);
+}
+
+/** Like `inProgramTrace`, but first leaves the current trace. So without a `traceparent`, `run` is in no trace. */
+export function onlyInProgramTrace<T>(headers: TraceHeaders, run: () => T): T {
+  const context = programSdk()?.context;
+  if (context === undefined) return run();
+  return context.with(context.active().deleteValue(SPAN), () => inProgramTrace(headers, run));
 }

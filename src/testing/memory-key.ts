@@ -55,7 +55,7 @@ export class MemoryKey {
     this.#calls = new MemoryCalls(key, clock);
     this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
       node: () => node,
-      clock: { wallMicros: () => clock.nowMs() * 1e3 },
+      clock: { wallMicros: () => clock.nowMs() * 1e3, now: () => clock.nowMs() },
       random: RANDOM,
       logger: stderrLogger,
     });

@@ -8,7 +8,7 @@ export function stepRunnerOf(
   handlers: { readonly keyStates?: unknown; readonly actors?: unknown },
   { node = null, logger = silentLogger }: { node?: unknown; logger?: Logger } = {},
 ): KeyStateRunner {
-  const clock = { wallMicros: () => 0 };
+  const clock = { wallMicros: () => 0, now: () => 0 };
   return new KeyStateRunner(checkedPrefixes("", handlers), {
     node: () => node,
     clock,

@@ -2346,7 +2346,8 @@ var STATE_OPTIONS = [
   "maxConcurrentAlarms",
   "version",
   "migrate",
-  "droppedFields"
+  "droppedFields",
+  "pure"
 ];
 function checkedKeyState(what, given, initialFields = "required") {
   if (!isObject(given))
@@ -2356,6 +2357,8 @@ function checkedKeyState(what, given, initialFields = "required") {
   const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
   checkVersion(what, handlers);
   checkDroppedFields(`${what}.droppedFields`, handlers.droppedFields);
+  if (handlers.pure !== undefined && typeof handlers.pure !== "boolean")
+    throw usageError(`${what}.pure is ${kindOf(handlers.pure)}: give true or false`);
   const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
@@ -2506,6 +2509,30 @@ function addNode(context, node) {
   return Object.defineProperty(context, "node", { value: node });
 }
 
+// src/observe/program-sdk.ts
+var REGISTRY = Symbol.for("opentelemetry.js.api.1");
+var SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
+function programSdk() {
+  return globalThis[REGISTRY];
+}
+function inProgramTrace({ traceparent, tracestate }, run) {
+  const { context, propagation } = traceparent !== "" && programSdk() || {};
+  if (context === undefined || propagation === undefined)
+    return run();
+  const getter = {
+    keys: Object.keys,
+    get: (headers, name) => headers[name]
+  };
+  const parent = propagation.extract(context.active(), { traceparent, tracestate }, getter);
+  return context.with(parent, run);
+}
+function onlyInProgramTrace(headers, run) {
+  const context = programSdk()?.context;
+  if (context === undefined)
+    return run();
+  return context.with(context.active().deleteValue(SPAN), () => inProgramTrace(headers, run));
+}
+
 // src/portable/messages/reply-bytes.ts
 var utf8 = new TextEncoder;
 function replyBytesOf(reply) {
@@ -2515,6 +2542,89 @@ function replyBytesOf(reply) {
     return utf8.encode(reply ?? "");
   const fix = "return a string, a Uint8Array or nothing";
   throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+}
+
+// src/portable/actors/chain-limits.ts
+var MAX_CHAIN_BYTES = 256 * 1024;
+var MAX_CHAIN_MS = 20;
+
+// src/portable/actors/run-chain.ts
+async function runChain(first, { clock, isPure, signal, runStep }) {
+  const { followers = [], maxReplyBytes = Infinity } = first;
+  const steps = [];
+  const startedAt = clock.now();
+  let request = first;
+  let follower;
+  let bytes = 0;
+  for (let at = startedAt;; ) {
+    let outcome;
+    let error;
+    try {
+      const returned = await runStep(request, follower);
+      checkBytes("reply", returned.reply, maxReplyBytes);
+      outcome = returned;
+    } catch (thrown) {
+      error = thrown;
+    }
+    const durationMs = clock.now() - at;
+    at += durationMs;
+    steps.push(outcome === undefined ? { durationMs, error } : { durationMs, outcome });
+    bytes += outcome === undefined ? rejectionLengthOf(error) : lengthOf(outcome);
+    follower = followers[steps.length - 1];
+    if (follower === undefined || follower.remainingMs() <= 0 || signal.aborted)
+      break;
+    if (at - startedAt >= MAX_CHAIN_MS || bytes >= MAX_CHAIN_BYTES)
+      break;
+    if (outcome !== undefined && (isPure ? endsPureChain(outcome) : hasChange(outcome)))
+      break;
+    request = requestAfter(request, outcome, follower.data);
+  }
+  return withoutReplacedStates(steps);
+}
+function hasChange(outcome) {
+  const { state, alarmInMs, cancelAlarm, namedAlarms, startedActivities, canceledActivities } = outcome;
+  if (state !== undefined || alarmInMs !== undefined || cancelAlarm || outcome.delete)
+    return true;
+  return [namedAlarms, startedActivities, canceledActivities].some((each) => each?.length);
+}
+function endsPureChain(outcome) {
+  return outcome.delete === true || isDue(outcome) || outcome.namedAlarms?.some(isDue) === true;
+}
+function isDue({ alarmInMs }) {
+  return alarmInMs === 0;
+}
+function lengthOf({ reply, startedActivities = [] }) {
+  return startedActivities.reduce((sum, { input }) => sum + input.length, reply.length);
+}
+function rejectionLengthOf(error) {
+  return isRejected(error) ? error.message.length : 0;
+}
+function requestAfter(request, outcome, data) {
+  if (outcome === undefined)
+    return { ...request, data };
+  const { timeMs } = request;
+  const state = outcome.state ?? request.state;
+  const alarmAt = alarmTimeAfter(outcome, request.alarmAt, timeMs);
+  if (outcome.namedAlarms === undefined)
+    return { ...request, data, state, alarmAt };
+  const namedAlarmTimes = new Map(request.namedAlarmTimes);
+  for (const change of outcome.namedAlarms) {
+    const at = alarmTimeAfter(change, null, timeMs);
+    if (at === null)
+      namedAlarmTimes.delete(change.name);
+    else
+      namedAlarmTimes.set(change.name, at);
+  }
+  return { ...request, data, state, alarmAt, namedAlarmTimes };
+}
+function alarmTimeAfter({ alarmAtMs, alarmInMs, cancelAlarm }, before, timeMs) {
+  if (alarmInMs !== undefined)
+    return alarmAtMs ?? Math.ceil(timeMs + alarmInMs);
+  return cancelAlarm ? null : before;
+}
+function withoutReplacedStates(steps) {
+  const last = steps.findLastIndex(({ outcome }) => outcome?.state !== undefined);
+  return steps.map((step, i) => i > 0 && i < last && step.outcome?.state !== undefined ? { durationMs: step.durationMs, outcome: { ...step.outcome, state: undefined } } : step);
 }
 
 // src/runtime/runtime.ts
@@ -2711,6 +2821,14 @@ function millisecondsOf(date) {
 }
 
 // src/portable/actors/run-step.ts
+var NO_REPLY = new Uint8Array;
+var FORBIDDEN_NODE = {
+  get() {
+    const problem = "step.node: a pure actor's method may see a state that is never stored";
+    throw usageError(`${problem}: do this work in an activity or an alarm, or remove pure`);
+  }
+};
+
 class KeyStateRunner {
   options;
   #byPrefix = new Map;
@@ -2746,11 +2864,26 @@ class KeyStateRunner {
   maxConcurrentAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
-  async run(request, context) {
-    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
-    const keyState = this.#byPrefix.get(prefix);
+  run(request, context) {
+    const keyState = this.#byPrefix.get(request.prefix);
     if (keyState === undefined)
-      throw noStepHandlerError(prefix, "handlers");
+      return Promise.reject(noStepHandlerError(request.prefix, "handlers"));
+    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
+    return request.followers?.length ? this.#runChain(keyState, { ...request, timeMs }, context) : this.#runStep(keyState, request, context, timeMs);
+  }
+  async #runChain(keyState, first, context) {
+    const { clock, inTraceOf } = this.options;
+    const { key, signal } = context;
+    const runStep = (request, follower) => {
+      const attempt = (follower ?? context).attempt;
+      const run = () => this.#runStep(keyState, request, { key, attempt, signal }, first.timeMs);
+      return follower === undefined || inTraceOf === undefined ? run() : inTraceOf(follower, run);
+    };
+    const isPure = keyState.handlers.pure === true;
+    return { reply: NO_REPLY, chain: await runChain(first, { clock, isPure, signal, runStep }) };
+  }
+  async #runStep(keyState, request, context, timeMs) {
+    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
     const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
     if (alarmName !== undefined && named === undefined)
       throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
@@ -2761,10 +2894,10 @@ class KeyStateRunner {
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
-    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
     const calls = new StepCalls(keyState, this.options.random, timeMs);
-    const step = addNode(stepOf(request, context, calls), this.options.node());
     const isMessage = data !== null && ended === undefined;
+    const withoutNode = stepOf(request, context, calls);
+    const step = isMessage && handlers.pure === true ? Object.defineProperty(withoutNode, "node", FORBIDDEN_NODE) : addNode(withoutNode, this.options.node());
     let returned;
     try {
       if (ended !== undefined)
@@ -3434,11 +3567,11 @@ function warnOfSkippedCheck(url, tls) {
 var import_protocol = require("@connectrpc/connect/protocol");
 
 // src/runtime/join-bytes.ts
-function lengthOf(parts) {
+function lengthOf2(parts) {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 function joinBytes(parts) {
-  const joined = new Uint8Array(lengthOf(parts));
+  const joined = new Uint8Array(lengthOf2(parts));
   let at = 0;
   for (const part of parts) {
     joined.set(part, at);
@@ -5295,7 +5428,7 @@ function batchEncodingOf(field, { values, offsets }) {
     headOf(ByteBatchSchema.field.offsets, offsets.length),
     offsets
   ];
-  return [headOf(field, lengthOf(content)), ...content];
+  return [headOf(field, lengthOf2(content)), ...content];
 }
 function headOf({ number }, length) {
   return new import_wire.BinaryWriter().tag(number, import_wire.WireType.LengthDelimited).uint32(length).finish();
@@ -14815,6 +14948,7 @@ function notRenewedError() {
 var MAX_IN_FLIGHT2 = 2;
 var MAX_RESULTS = 256;
 var MAX_BYTES3 = 262144;
+var CHAINED_RESULT_BYTES = 32;
 
 class ResultSender {
   runtime;
@@ -14848,17 +14982,8 @@ class ResultSender {
   }
   #takeBatch() {
     let bytes = 0;
-    const end = this.#waiting.findIndex(({ result, rejection, changeWithActivities, change = changeWithActivities }, index) => {
-      if (result.case === "reply")
-        bytes += result.value.length;
-      if (result.case === "failure")
-        bytes += utf8Length(result.value);
-      if (rejection !== undefined)
-        bytes += utf8Length(rejection.code + rejection.text);
-      if (change?.state !== undefined)
-        bytes += utf8Length(change.state);
-      for (const { input } of change?.startedActivities ?? [])
-        bytes += utf8Length(input);
+    const end = this.#waiting.findIndex((result, index) => {
+      bytes += bytesOf4(result);
       return index === MAX_RESULTS || index > 0 && bytes > MAX_BYTES3;
     });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
@@ -14890,8 +15015,27 @@ class ResultSender {
     await this.#send(results.slice(half));
   }
 }
+function bytesOf4(of) {
+  const { result, rejection, changeWithActivities, change = changeWithActivities, chain } = of;
+  let bytes = 0;
+  if (result.case === "reply")
+    bytes += result.value.length;
+  if (result.case === "failure")
+    bytes += utf8Length(result.value);
+  if (rejection !== undefined)
+    bytes += utf8Length(rejection.code + rejection.text);
+  if (change?.state !== undefined)
+    bytes += utf8Length(change.state);
+  for (const { input } of change?.startedActivities ?? [])
+    bytes += utf8Length(input);
+  for (const each of chain ?? [])
+    bytes += CHAINED_RESULT_BYTES + bytesOf4(each);
+  return bytes;
+}
 function withoutReply(refused) {
   const { number, result, changeWithActivities, change = changeWithActivities } = refused;
+  if (refused.firstAlone)
+    return { number, ...refused.firstAlone() };
   if (result.case !== "reply")
     return refused;
   const what = change === undefined ? "the reply" : "the step's result";
@@ -15131,25 +15275,7 @@ function slowOpeningError() {
 }
 
 // src/client/attach/delivery-runner.ts
-var import_protobuf16 = require("@bufbuild/protobuf");
 var import_wkt19 = require("@bufbuild/protobuf/wkt");
-
-// src/observe/program-sdk.ts
-var REGISTRY = Symbol.for("opentelemetry.js.api.1");
-function programSdk() {
-  return globalThis[REGISTRY];
-}
-function inProgramTrace({ traceparent, tracestate }, run) {
-  const { context, propagation } = traceparent !== "" && programSdk() || {};
-  if (context === undefined || propagation === undefined)
-    return run();
-  const getter = {
-    keys: Object.keys,
-    get: (headers, name) => headers[name]
-  };
-  const parent = propagation.extract(context.active(), { traceparent, tracestate }, getter);
-  return context.with(parent, run);
-}
 
 // src/portable/messages/handler-pacer.ts
 var SLICE_MS = 10;
@@ -15228,8 +15354,60 @@ class HandlerPacer {
   }
 }
 
-// src/client/attach/delivery-runner.ts
+// src/client/attach/handler-results.ts
+var import_protobuf16 = require("@bufbuild/protobuf");
 var MAX_FAILURE_CHARACTERS = 500;
+function replyResult(value, maxBytes) {
+  checkBytes("reply", value, maxBytes);
+  return { result: { case: "reply", value } };
+}
+function rejectionResult({ message, code, text }) {
+  return { result: { case: "failure", value: message }, rejection: { code, text } };
+}
+function failureResult(thrown) {
+  const value = truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS);
+  return { result: { case: "failure", value } };
+}
+function stepResult(outcome, maxReplyBytes) {
+  const result = replyResult(outcome.reply, maxReplyBytes);
+  const change = wireChangeOf(outcome);
+  const hasActivities = change.startedActivities.length + change.canceledActivities.length > 0;
+  return hasActivities ? { ...result, changeWithActivities: change } : { ...result, change };
+}
+function chainResult(steps) {
+  const lastState = steps.findLastIndex(({ outcome }) => outcome?.state !== undefined);
+  const chain = steps.map(({ durationMs, outcome, error }, i) => {
+    if (outcome === undefined)
+      return { ...thrownResult(error), durationMs };
+    const change = wireChangeOf(i < lastState ? { ...outcome, state: undefined } : outcome);
+    return { result: { case: "reply", value: outcome.reply }, change, durationMs };
+  });
+  const { outcome, error } = steps[0];
+  const firstAlone = () => outcome ? stepResult(outcome, Infinity) : thrownResult(error);
+  return { result: { case: undefined }, chain, firstAlone };
+}
+function thrownResult(thrown) {
+  return isRejected(thrown) ? rejectionResult(thrown) : failureResult(thrown);
+}
+function wireChangeOf(outcome) {
+  const { state, alarmInMs, alarmAtMs, cancelAlarm = false, delete: deletes = false } = outcome;
+  const changes = outcome.namedAlarms?.map((each) => ({
+    ...each,
+    cancelAlarm: each.cancelAlarm ?? false
+  }));
+  return {
+    state,
+    alarmInMs,
+    alarmAtMs,
+    cancelAlarm,
+    namedAlarms: changes && import_protobuf16.create(NamedAlarmChangesSchema, { changes }),
+    startedActivities: outcome.startedActivities?.map((each) => import_protobuf16.create(ActivityStartSchema, each)) ?? [],
+    canceledActivities: [...outcome.canceledActivities ?? []],
+    delete: deletes
+  };
+}
+
+// src/client/attach/delivery-runner.ts
 var RUNNING = new AsyncContext;
 var HANDLER_NAMES = {
   [1 /* SEND */]: "onSend",
@@ -15287,7 +15465,7 @@ class DeliveryRunner {
         if (returned === REFUSED2)
           return REFUSED2;
         if (step !== undefined)
-          return stepResult(open, returned);
+          return this.#stepResult(open, returned);
         return replyResult(replyBytesOf(returned), maxReplyBytes);
       } catch (error) {
         const mayReject = kind !== 2 /* BROADCAST */ && stream === undefined;
@@ -15339,12 +15517,24 @@ class DeliveryRunner {
       return onKey && (() => onKey(data, keyContext()));
     if (steps === undefined)
       return () => Promise.reject(noStepHandlerError(step.prefix, "handlers"));
-    return () => steps.run(stepRequestOf(step, data), keyContext());
+    return () => steps.run(stepRequestOf(step, open), keyContext());
   }
-  #logFailure({ delivery, operation }, thrown) {
+  #stepResult(open, outcome) {
+    const { delivery, grant, operation, maxReplyBytes } = open;
+    const { chain } = outcome;
+    for (const [i, step] of chain?.entries() ?? []) {
+      if (step.outcome === undefined && !isRejected(step.error))
+        this.#logFailure(open, step.error, delivery.followers[i - 1]?.id);
+    }
+    const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
+    if (reason !== null)
+      return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
+    return chain === undefined ? stepResult(outcome, maxReplyBytes) : chainResult(chain);
+  }
+  #logFailure({ delivery, operation }, thrown, id = delivery.id) {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown))
       return;
-    const { kind, key, id, step, stream } = delivery;
+    const { kind, key, step, stream } = delivery;
     const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
     const fields = {
       handler: step === undefined ? names[kind] : stepHandlerOf(step),
@@ -15389,13 +15579,15 @@ function stepRequestOf({
   namedAlarms,
   timeMs,
   activityEnd
-}, data) {
+}, open) {
   const alarmAt = alarmTime === undefined ? null : import_wkt19.timestampMs(alarmTime);
   const namedAlarmTimes = namedAlarms && new Map(namedAlarms.times.map(({ name, atMs }) => [name, atMs]));
   return {
     prefix,
     state: state ?? null,
-    data: isAlarm ? null : data,
+    data: isAlarm ? null : open.delivery.data,
+    followers: followersOf(open),
+    maxReplyBytes: open.maxReplyBytes,
     isQueued,
     endedActivity: activityEnd && endedActivityOf(activityEnd),
     alarmName,
@@ -15411,49 +15603,11 @@ function endedActivityOf({ id, name, input, outcome }) {
   const failure = { reason, message, code, hasBegun, attempts };
   return { id, name, input, failure };
 }
-function stepResult({ grant, operation, maxReplyBytes }, outcome) {
-  const reason = grant?.signal.aborted ? grant.signal.reason : operation.ended;
-  if (reason !== null)
-    return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
-  const {
-    reply,
-    state,
-    alarmInMs,
-    alarmAtMs,
-    cancelAlarm = false,
-    delete: deletes = false
-  } = outcome;
-  const changes = outcome.namedAlarms?.map((each) => ({
-    ...each,
-    cancelAlarm: each.cancelAlarm ?? false
-  }));
-  const namedAlarms = changes && import_protobuf16.create(NamedAlarmChangesSchema, { changes });
-  const startedActivities = outcome.startedActivities?.map((each) => import_protobuf16.create(ActivityStartSchema, each)) ?? [];
-  const canceledActivities = [...outcome.canceledActivities ?? []];
-  const change = {
-    state,
-    alarmInMs,
-    alarmAtMs,
-    cancelAlarm,
-    namedAlarms,
-    startedActivities,
-    canceledActivities,
-    delete: deletes
-  };
-  const result = replyResult(reply, maxReplyBytes);
-  const hasActivities = startedActivities.length > 0 || canceledActivities.length > 0;
-  return hasActivities ? { ...result, changeWithActivities: change } : { ...result, change };
-}
-function replyResult(value, maxBytes) {
-  checkBytes("reply", value, maxBytes);
-  return { result: { case: "reply", value } };
-}
-function rejectionResult({ message, code, text }) {
-  return { result: { case: "failure", value: message }, rejection: { code, text } };
-}
-function failureResult(thrown) {
-  const value = truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS);
-  return { result: { case: "failure", value } };
+function followersOf({ delivery: { followers }, operation }) {
+  return followers.map(({ data, id, attempt, from, traceparent, tracestate, timeoutMs }) => {
+    const remainingMs = () => Math.max(0, timeoutMs - operation.timeoutMs + operation.remainingMs());
+    return { data, id, attempt, from, traceparent, tracestate, remainingMs };
+  });
 }
 
 // src/portable/messages/abandoned-handlers.ts
@@ -16634,7 +16788,8 @@ class AttachedCluster extends RemoteCluster {
     const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
       ...runtime,
       node,
-      logger
+      logger,
+      inTraceOf: onlyInProgramTrace
     });
     this.attached = new AttachedMember({
       runtime,

@@ -1578,6 +1578,15 @@ interface KeyState<State extends object, Node = ClusterMember, AlarmName extends
      * fails if it would lose the field by replacing the object around it.
      */
     readonly droppedFields?: readonly string[] | undefined;
+    /**
+     * Declares that the methods, or `onMessage`, have no effect outside the step. The calls that wait for one key then share a
+     * commit, so a busy key handles many times more. Such a call may see a state that is never stored, and `step.node` throws
+     * in it. Replies still wait for the commit. Do outside work in activities and alarms. Default false.
+     *
+     * @example
+     * keyState({ pure: true, initial: { count: 0 }, onMessage: (hits) => String(++hits.count) });
+     */
+    readonly pure?: boolean | undefined;
 }
 /** Handles an alarm, at least once. After a throw nothing is stored, and the alarm is retried. */
 type AlarmHandler<State, Node = ClusterMember, AlarmName extends string = string, Start extends ActivityStart$1 = ActivityStart$1> = (state: State, step: KeyStep<Node, AlarmName, Start>) => unknown;
@@ -1612,7 +1621,7 @@ interface KeyStep<Node = ClusterMember, AlarmName extends string = string, Start
     readonly time: Date;
     /** Time of the alarm that was pending when the step began; null if there was none, and in `onAlarm`. */
     readonly alarmTime: Date | null;
-    /** The result of `Hedgerow.start` or `attach`, whose handler runs. */
+    /** The result of `Hedgerow.start` or `attach`, whose handler runs. Reading it throws in a method of a `pure` actor. */
     readonly node: Node;
     /**
      * Time of the named alarm that was pending when the step began; null if there was none, and in its own handler.

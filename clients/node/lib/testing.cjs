@@ -1949,7 +1949,8 @@ var STATE_OPTIONS = [
   "maxConcurrentAlarms",
   "version",
   "migrate",
-  "droppedFields"
+  "droppedFields",
+  "pure"
 ];
 function checkedKeyState(what, given, initialFields = "required") {
   if (!isObject(given))
@@ -1959,6 +1960,8 @@ function checkedKeyState(what, given, initialFields = "required") {
   const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
   checkVersion(what, handlers);
   checkDroppedFields(`${what}.droppedFields`, handlers.droppedFields);
+  if (handlers.pure !== undefined && typeof handlers.pure !== "boolean")
+    throw usageError(`${what}.pure is ${kindOf(handlers.pure)}: give true or false`);
   const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);
@@ -2180,6 +2183,89 @@ function replyBytesOf(reply) {
   throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
 }
 
+// src/portable/actors/chain-limits.ts
+var MAX_CHAIN_BYTES = 256 * 1024;
+var MAX_CHAIN_MS = 20;
+
+// src/portable/actors/run-chain.ts
+async function runChain(first, { clock, isPure, signal, runStep }) {
+  const { followers = [], maxReplyBytes = Infinity } = first;
+  const steps = [];
+  const startedAt = clock.now();
+  let request = first;
+  let follower;
+  let bytes = 0;
+  for (let at = startedAt;; ) {
+    let outcome;
+    let error;
+    try {
+      const returned = await runStep(request, follower);
+      checkBytes("reply", returned.reply, maxReplyBytes);
+      outcome = returned;
+    } catch (thrown) {
+      error = thrown;
+    }
+    const durationMs = clock.now() - at;
+    at += durationMs;
+    steps.push(outcome === undefined ? { durationMs, error } : { durationMs, outcome });
+    bytes += outcome === undefined ? rejectionLengthOf(error) : lengthOf(outcome);
+    follower = followers[steps.length - 1];
+    if (follower === undefined || follower.remainingMs() <= 0 || signal.aborted)
+      break;
+    if (at - startedAt >= MAX_CHAIN_MS || bytes >= MAX_CHAIN_BYTES)
+      break;
+    if (outcome !== undefined && (isPure ? endsPureChain(outcome) : hasChange(outcome)))
+      break;
+    request = requestAfter(request, outcome, follower.data);
+  }
+  return withoutReplacedStates(steps);
+}
+function hasChange(outcome) {
+  const { state, alarmInMs, cancelAlarm, namedAlarms, startedActivities, canceledActivities } = outcome;
+  if (state !== undefined || alarmInMs !== undefined || cancelAlarm || outcome.delete)
+    return true;
+  return [namedAlarms, startedActivities, canceledActivities].some((each) => each?.length);
+}
+function endsPureChain(outcome) {
+  return outcome.delete === true || isDue(outcome) || outcome.namedAlarms?.some(isDue) === true;
+}
+function isDue({ alarmInMs }) {
+  return alarmInMs === 0;
+}
+function lengthOf({ reply, startedActivities = [] }) {
+  return startedActivities.reduce((sum, { input }) => sum + input.length, reply.length);
+}
+function rejectionLengthOf(error) {
+  return isRejected(error) ? error.message.length : 0;
+}
+function requestAfter(request, outcome, data) {
+  if (outcome === undefined)
+    return { ...request, data };
+  const { timeMs } = request;
+  const state = outcome.state ?? request.state;
+  const alarmAt = alarmTimeAfter(outcome, request.alarmAt, timeMs);
+  if (outcome.namedAlarms === undefined)
+    return { ...request, data, state, alarmAt };
+  const namedAlarmTimes = new Map(request.namedAlarmTimes);
+  for (const change of outcome.namedAlarms) {
+    const at = alarmTimeAfter(change, null, timeMs);
+    if (at === null)
+      namedAlarmTimes.delete(change.name);
+    else
+      namedAlarmTimes.set(change.name, at);
+  }
+  return { ...request, data, state, alarmAt, namedAlarmTimes };
+}
+function alarmTimeAfter({ alarmAtMs, alarmInMs, cancelAlarm }, before, timeMs) {
+  if (alarmInMs !== undefined)
+    return alarmAtMs ?? Math.ceil(timeMs + alarmInMs);
+  return cancelAlarm ? null : before;
+}
+function withoutReplacedStates(steps) {
+  const last = steps.findLastIndex(({ outcome }) => outcome?.state !== undefined);
+  return steps.map((step, i) => i > 0 && i < last && step.outcome?.state !== undefined ? { durationMs: step.durationMs, outcome: { ...step.outcome, state: undefined } } : step);
+}
+
 // src/portable/activities/step-activities.ts
 var UTF8 = new TextEncoder;
 
@@ -2338,6 +2424,14 @@ function millisecondsOf(date) {
 }
 
 // src/portable/actors/run-step.ts
+var NO_REPLY = new Uint8Array;
+var FORBIDDEN_NODE = {
+  get() {
+    const problem = "step.node: a pure actor's method may see a state that is never stored";
+    throw usageError(`${problem}: do this work in an activity or an alarm, or remove pure`);
+  }
+};
+
 class KeyStateRunner {
   options;
   #byPrefix = new Map;
@@ -2373,11 +2467,26 @@ class KeyStateRunner {
   maxConcurrentAlarms(prefix) {
     return this.#byPrefix.get(prefix)?.handlers.maxConcurrentAlarms;
   }
-  async run(request, context) {
-    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
-    const keyState = this.#byPrefix.get(prefix);
+  run(request, context) {
+    const keyState = this.#byPrefix.get(request.prefix);
     if (keyState === undefined)
-      throw noStepHandlerError(prefix, "handlers");
+      return Promise.reject(noStepHandlerError(request.prefix, "handlers"));
+    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
+    return request.followers?.length ? this.#runChain(keyState, { ...request, timeMs }, context) : this.#runStep(keyState, request, context, timeMs);
+  }
+  async #runChain(keyState, first, context) {
+    const { clock, inTraceOf } = this.options;
+    const { key, signal } = context;
+    const runStep = (request, follower) => {
+      const attempt = (follower ?? context).attempt;
+      const run = () => this.#runStep(keyState, request, { key, attempt, signal }, first.timeMs);
+      return follower === undefined || inTraceOf === undefined ? run() : inTraceOf(follower, run);
+    };
+    const isPure = keyState.handlers.pure === true;
+    return { reply: NO_REPLY, chain: await runChain(first, { clock, isPure, signal, runStep }) };
+  }
+  async #runStep(keyState, request, context, timeMs) {
+    const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
     const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
     if (alarmName !== undefined && named === undefined)
       throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
@@ -2388,10 +2497,10 @@ class KeyStateRunner {
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
-    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1000);
     const calls = new StepCalls(keyState, this.options.random, timeMs);
-    const step = addNode(stepOf(request, context, calls), this.options.node());
     const isMessage = data !== null && ended === undefined;
+    const withoutNode = stepOf(request, context, calls);
+    const step = isMessage && handlers.pure === true ? Object.defineProperty(withoutNode, "node", FORBIDDEN_NODE) : addNode(withoutNode, this.options.node());
     let returned;
     try {
       if (ended !== undefined)
@@ -3024,7 +3133,7 @@ class MemoryKey {
     this.#calls = new MemoryCalls(key, clock);
     this.#runner = new KeyStateRunner(new Map([[prefix, keyState]]), {
       node: () => node,
-      clock: { wallMicros: () => clock.nowMs() * 1000 },
+      clock: { wallMicros: () => clock.nowMs() * 1000, now: () => clock.nowMs() },
       random: RANDOM,
       logger: stderrLogger
     });

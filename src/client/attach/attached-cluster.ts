@@ -4,6 +4,7 @@ import type { MemberInfo } from "../../api/members.ts";
 import { usageError } from "../../errors.ts";
 import { checkedPrefixes } from "../../portable/actors/checked-prefixes.ts";
 import { addNode } from "../../portable/messages/handler-node.ts";
+import { onlyInProgramTrace } from "../../observe/program-sdk.ts";
 import { KeyStateRunner } from "../../portable/actors/run-step.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
 import { callOf } from "../cluster/client-keys.ts";
@@ -56,6 +57,7 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
       ...runtime,
       node,
       logger,
+      inTraceOf: onlyInProgramTrace,
     });
     this.attached = new AttachedMember({
       runtime,

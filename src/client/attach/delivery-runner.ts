@@ -1,4 +1,3 @@
-import { create } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { Handler } from "../../api/handlers.ts";
 import type { LeaderTerm } from "../../api/leader.ts";
@@ -7,22 +6,20 @@ import type { OwnedKey } from "../../api/owners.ts";
 import type {
   EndedActivity,
   FailedActivity,
+  Follower,
   StepOutcome,
   StepRequest,
   StepRunner,
 } from "../../api/step-runner.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
-import { messageOf, type Rejected, rejectionIn } from "../../errors.ts";
+import { isRejected, messageOf, rejectionIn } from "../../errors.ts";
 import {
   type ActivityEnd,
-  ActivityStartSchema,
   type Delivery,
   DeliveryKind,
-  NamedAlarmChangesSchema,
   type StepInput,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { checkBytes } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { thrownFields } from "../../observe/thrown-fields.ts";
@@ -34,12 +31,15 @@ import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import { truncate } from "../../runtime/truncate.ts";
 import type { ClientGrant } from "./client-grant.ts";
+import {
+  chainResult,
+  failureResult,
+  rejectionResult,
+  replyResult,
+  stepResult,
+} from "./handler-results.ts";
 import type { HandlerResult } from "./result-sender.ts";
-
-/** Maximum characters of a handler's error. The node passes on no more. */
-const MAX_FAILURE_CHARACTERS = 500;
 
 /** The option `keyStates` of `attach`. */
 export type MemberSteps = Pick<
@@ -144,7 +144,7 @@ export class DeliveryRunner {
         return callers === "" ? begin() : RUNNING.run(run, begin);
       });
       if (returned === REFUSED) return REFUSED;
-      if (step !== undefined) return stepResult(open, returned as StepOutcome);
+      if (step !== undefined) return this.#stepResult(open, returned as StepOutcome);
       return replyResult(replyBytesOf(returned), maxReplyBytes);
     } catch (error) {
       const mayReject = kind !== DeliveryKind.BROADCAST && stream === undefined;
@@ -191,13 +191,27 @@ export class DeliveryRunner {
     if (step === undefined) return onKey && (() => onKey(data, keyContext()));
     if (steps === undefined)
       return () => Promise.reject(noStepHandlerError(step.prefix, "handlers"));
-    return () => steps.run(stepRequestOf(step, data), keyContext());
+    return () => steps.run(stepRequestOf(step, open), keyContext());
+  }
+
+  /** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
+  #stepResult(open: OpenDelivery, outcome: StepOutcome): HandlerResult {
+    const { delivery, grant, operation, maxReplyBytes } = open;
+    const { chain } = outcome;
+    for (const [i, step] of chain?.entries() ?? []) {
+      if (step.outcome === undefined && !isRejected(step.error))
+        this.#logFailure(open, step.error, delivery.followers[i - 1]?.id);
+    }
+    const reason: unknown = grant?.signal.aborted ? grant.signal.reason : operation.ended;
+    if (reason !== null)
+      return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
+    return chain === undefined ? stepResult(outcome, maxReplyBytes) : chainResult(chain);
   }
 
   /** The sender gets no stack, and may have left. A handler that obeys its signal has not failed. */
-  #logFailure({ delivery, operation }: OpenDelivery, thrown: unknown): void {
+  #logFailure({ delivery, operation }: OpenDelivery, thrown: unknown, id = delivery.id): void {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown)) return;
-    const { kind, key, id, step, stream } = delivery;
+    const { kind, key, step, stream } = delivery;
     const names = stream === undefined ? HANDLER_NAMES : STREAM_HANDLER_NAMES;
     const fields = {
       handler: step === undefined ? names[kind] : stepHandlerOf(step),
@@ -249,7 +263,7 @@ function stepRequestOf(
     timeMs,
     activityEnd,
   }: StepInput,
-  data: Uint8Array,
+  open: OpenDelivery,
 ): StepRequest {
   const alarmAt = alarmTime === undefined ? null : timestampMs(alarmTime);
   const namedAlarmTimes =
@@ -257,7 +271,9 @@ function stepRequestOf(
   return {
     prefix,
     state: state ?? null,
-    data: isAlarm ? null : data,
+    data: isAlarm ? null : open.delivery.data,
+    followers: followersOf(open),
+    maxReplyBytes: open.maxReplyBytes,
     isQueued,
     endedActivity: activityEnd && endedActivityOf(activityEnd),
     alarmName,
@@ -274,56 +290,11 @@ function endedActivityOf({ id, name, input, outcome }: ActivityEnd): EndedActivi
   return { id, name, input, failure };
 }
 
-/** A handler may end half done at its signal. The node cannot see that this process closes, or that a grant has expired here. */
-function stepResult(
-  { grant, operation, maxReplyBytes }: OpenDelivery,
-  outcome: StepOutcome,
-): HandlerResult {
-  const reason: unknown = grant?.signal.aborted ? grant.signal.reason : operation.ended;
-  if (reason !== null)
-    return failureResult(`the step was aborted, and nothing was stored: ${messageOf(reason)}`);
-  const {
-    reply,
-    state,
-    alarmInMs,
-    alarmAtMs,
-    cancelAlarm = false,
-    delete: deletes = false,
-  } = outcome;
-  const changes = outcome.namedAlarms?.map((each) => ({
-    ...each,
-    cancelAlarm: each.cancelAlarm ?? false,
-  }));
-  const namedAlarms = changes && create(NamedAlarmChangesSchema, { changes });
-  const startedActivities =
-    outcome.startedActivities?.map((each) => create(ActivityStartSchema, each)) ?? [];
-  const canceledActivities = [...(outcome.canceledActivities ?? [])];
-  const change = {
-    state,
-    alarmInMs,
-    alarmAtMs,
-    cancelAlarm,
-    namedAlarms,
-    startedActivities,
-    canceledActivities,
-    delete: deletes,
-  };
-  const result = replyResult(reply, maxReplyBytes);
-  // A node of 0.11.0 would store the state of `change` without its activities.
-  const hasActivities = startedActivities.length > 0 || canceledActivities.length > 0;
-  return hasActivities ? { ...result, changeWithActivities: change } : { ...result, change };
-}
-
-function replyResult(value: Uint8Array, maxBytes: number): HandlerResult {
-  checkBytes("reply", value, maxBytes);
-  return { result: { case: "reply", value } };
-}
-
-function rejectionResult({ message, code, text }: Rejected): HandlerResult {
-  return { result: { case: "failure", value: message }, rejection: { code, text } };
-}
-
-function failureResult(thrown: unknown): HandlerResult {
-  const value = truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS);
-  return { result: { case: "failure", value } };
+/** The followers' timeouts count from the delivery's arrival. */
+function followersOf({ delivery: { followers }, operation }: OpenDelivery): Follower[] {
+  return followers.map(({ data, id, attempt, from, traceparent, tracestate, timeoutMs }) => {
+    const remainingMs = () =>
+      Math.max(0, timeoutMs - operation.timeoutMs + operation.remainingMs());
+    return { data, id, attempt, from, traceparent, tracestate, remainingMs };
+  });
 }

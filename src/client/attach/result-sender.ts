@@ -1,6 +1,10 @@
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { HedgerowError, type Rejection } from "../../errors.ts";
-import type { DeliveryResult, StepChange } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type {
+  ChainedResult,
+  DeliveryResult,
+  StepChange,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
 import { retryPause } from "./retry-pause.ts";
@@ -11,14 +15,26 @@ const MAX_IN_FLIGHT = 2;
 /** Maximum results of one request, and maximum bytes of its replies, states and failures unless it has only one. Proxies limit bodies. */
 const MAX_RESULTS = 256;
 const MAX_BYTES = 262_144;
+/** Approximate bytes of the further fields of a result in a chain. */
+const CHAINED_RESULT_BYTES = 32;
+
+export type WireChange = Omit<StepChange, "$typeName" | "$unknown">;
+
+/** The result of a handler that has run. */
+export interface CallResult {
+  readonly result: ChainedResult["result"];
+  readonly rejection?: Rejection;
+  readonly change?: WireChange;
+}
 
 /** A `DeliveryResult` without its number. */
-export interface HandlerResult {
+export interface HandlerResult extends Omit<CallResult, "result"> {
   readonly result: DeliveryResult["result"];
-  readonly rejection?: Rejection;
   readonly wasInterrupted?: boolean;
-  readonly change?: Omit<StepChange, "$typeName" | "$unknown">;
-  readonly changeWithActivities?: Omit<StepChange, "$typeName" | "$unknown">;
+  readonly changeWithActivities?: WireChange;
+  readonly chain?: (CallResult & { readonly durationMs: number })[];
+  /** With `chain`, and never sent: the result if only the first call had run. */
+  readonly firstAlone?: () => HandlerResult;
 }
 
 type NumberedResult = HandlerResult & Pick<DeliveryResult, "number">;
@@ -58,16 +74,10 @@ export class ResultSender {
 
   #takeBatch(): NumberedResult[] {
     let bytes = 0;
-    const end = this.#waiting.findIndex(
-      ({ result, rejection, changeWithActivities, change = changeWithActivities }, index) => {
-        if (result.case === "reply") bytes += result.value.length;
-        if (result.case === "failure") bytes += Buffer.byteLength(result.value);
-        if (rejection !== undefined) bytes += Buffer.byteLength(rejection.code + rejection.text);
-        if (change?.state !== undefined) bytes += Buffer.byteLength(change.state);
-        for (const { input } of change?.startedActivities ?? []) bytes += Buffer.byteLength(input);
-        return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
-      },
-    );
+    const end = this.#waiting.findIndex((result, index) => {
+      bytes += bytesOf(result);
+      return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
+    });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
   }
 
@@ -99,9 +109,22 @@ export class ResultSender {
   }
 }
 
+function bytesOf(of: HandlerResult): number {
+  const { result, rejection, changeWithActivities, change = changeWithActivities, chain } = of;
+  let bytes = 0;
+  if (result.case === "reply") bytes += result.value.length;
+  if (result.case === "failure") bytes += Buffer.byteLength(result.value);
+  if (rejection !== undefined) bytes += Buffer.byteLength(rejection.code + rejection.text);
+  if (change?.state !== undefined) bytes += Buffer.byteLength(change.state);
+  for (const { input } of change?.startedActivities ?? []) bytes += Buffer.byteLength(input);
+  for (const each of chain ?? []) bytes += CHAINED_RESULT_BYTES + bytesOf(each);
+  return bytes;
+}
+
 /** A request that a proxy refuses for its size would never succeed, and would delay all later results. */
 function withoutReply(refused: NumberedResult): NumberedResult {
   const { number, result, changeWithActivities, change = changeWithActivities } = refused;
+  if (refused.firstAlone) return { number, ...refused.firstAlone() }; // the followers run again
   if (result.case !== "reply") return refused;
   const what = change === undefined ? "the reply" : "the step's result";
   const value = `${what} is too large for a proxy before the node: attach without the proxy`;

@@ -3,13 +3,14 @@ import type { HandlerContext } from "../../api/handlers.ts";
 import type { Bytes, MessageContext } from "../../api/messages.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { OwnedKey } from "../../api/owners.ts";
-import type { StepRunner } from "../../api/step-runner.ts";
+import type { Follower, StepRunner } from "../../api/step-runner.ts";
 import { HedgerowError } from "../../errors.ts";
 import { notLeaderError } from "../../leader/call-leader.ts";
 import { lockRowName } from "../../lease/row-name.ts";
 import { copiedReply } from "../../messaging/handler-runner.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import type { Logger } from "../../observe/logger.ts";
+import { traceHeaders, withRemoteParent } from "../../observe/trace-context.ts";
 import type { OfferedActivity } from "../../portable/activities/running-attempt.ts";
 import { checkedPrefixes } from "../../portable/actors/checked-prefixes.ts";
 import { addNode } from "../../portable/messages/handler-node.ts";
@@ -55,7 +56,7 @@ export class ProgramHandlers implements Disposable {
     const paced = new PacedHandlers(clock);
     const runner =
       (keyStates ?? actors) &&
-      new KeyStateRunner(checkedPrefixes("", options), { node, clock, random, logger });
+      new KeyStateRunner(checkedPrefixes("", options), { node, clock, random, logger, inTraceOf });
     this.#paced = paced;
     this.activities = runner?.offeredActivities() ?? [];
     this.handlers = {
@@ -138,6 +139,10 @@ export class ProgramHandlers implements Disposable {
     if (lease === null) throw new RelayError(notLeaderError("send: this node does not lead"));
     return { name: lockRowName(config.lockName), token: String(lease.token) };
   }
+}
+
+function inTraceOf<T>({ traceparent, tracestate }: Follower, run: () => T): T {
+  return withRemoteParent(traceHeaders(traceparent, tracestate), run);
 }
 
 /** Name of the library's process for operators. */

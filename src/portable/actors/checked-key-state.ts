@@ -26,6 +26,7 @@ export const STATE_OPTIONS: readonly string[] = [
   "version",
   "migrate",
   "droppedFields",
+  "pure",
 ];
 
 /** The program's `onMessage`, or the dispatcher of an actor's methods. */
@@ -66,6 +67,8 @@ export function checkedKeyState(
   const { onMessage, onAlarm, alarmTimeoutMs } = handlers;
   checkVersion(what, handlers);
   checkDroppedFields(`${what}.droppedFields`, handlers.droppedFields);
+  if (handlers.pure !== undefined && typeof handlers.pure !== "boolean")
+    throw usageError(`${what}.pure is ${kindOf(handlers.pure)}: give true or false`);
   const json = new StateJson(`${what}.initial`, handlers, initialFields);
   if (typeof onMessage !== "function")
     throw usageError(`${what}.onMessage is ${kindOf(onMessage)}: give a function`);

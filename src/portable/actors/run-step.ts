@@ -3,11 +3,12 @@ import type { KeyStep } from "../../api/key-states.ts";
 import type {
   AlarmPolicies,
   EndedActivity,
+  Follower,
   StepOutcome,
   StepRequest,
   StepRunner,
 } from "../../api/step-runner.ts";
-import { HedgerowError, rejectionIn } from "../../errors.ts";
+import { HedgerowError, rejectionIn, usageError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { CheckedActivities, CheckedActivity } from "../activities/checked-activities.ts";
@@ -16,6 +17,7 @@ import type { CheckedKeyState } from "./checked-key-state.ts";
 import { FieldWarnings } from "../values/field-warnings.ts";
 import { addNode } from "../messages/handler-node.ts";
 import { replyBytesOf } from "../messages/reply-bytes.ts";
+import { runChain, type TimedRequest } from "./run-chain.ts";
 import { StepCalls } from "./step-calls.ts";
 
 /** The part of a handler's context that a step passes on. `signal` is read only if the handler reads it. */
@@ -24,16 +26,30 @@ export type StepContext = Pick<KeyStep, "key" | "attempt" | "signal">;
 export interface KeyStateRunnerOptions {
   /** Returns the value of `step.node`. */
   readonly node: () => unknown;
-  /** For `step.time`, if the request has none. */
-  readonly clock: Pick<Clock, "wallMicros">;
+  /** For `step.time` if the request has none, and for the durations in a chain. */
+  readonly clock: Pick<Clock, "wallMicros" | "now">;
   /** For the ids of activities. */
   readonly random: Pick<Random, "id">;
   readonly logger: Logger;
+  /** Runs a follower's step in its caller's trace, and outside that of the chain's first call. */
+  readonly inTraceOf?: <T>(follower: Follower, run: () => T) => T;
 }
+
+type RunnableKeyState = CheckedKeyState & { readonly warnings: FieldWarnings };
+
+const NO_REPLY = new Uint8Array();
+
+/** `step.node` in the methods of a pure actor. Like the real one, it is not enumerable. */
+const FORBIDDEN_NODE: PropertyDescriptor = {
+  get() {
+    const problem = "step.node: a pure actor's method may see a state that is never stored";
+    throw usageError(`${problem}: do this work in an activity or an alarm, or remove pure`);
+  },
+};
 
 /** The options `keyStates` and `actors` as a `StepRunner`. It keeps no state between steps. */
 export class KeyStateRunner implements StepRunner {
-  readonly #byPrefix = new Map<string, CheckedKeyState & { readonly warnings: FieldWarnings }>();
+  readonly #byPrefix = new Map<string, RunnableKeyState>();
 
   constructor(
     byPrefix: ReadonlyMap<string, CheckedKeyState>,
@@ -84,12 +100,42 @@ export class KeyStateRunner implements StepRunner {
 
   /**
    * Runs one step. Throws the handler's error, `no_handler`, and `handler_failed` for a state or reply that is invalid.
-   * The caller limits the reply's size, and discards the outcome if the signal has aborted.
+   * With followers it runs a chain, whose steps have these errors. The caller limits a lone reply's size, and discards the
+   * outcome if the signal has aborted.
    */
-  async run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
+  run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
+    const keyState = this.#byPrefix.get(request.prefix);
+    if (keyState === undefined)
+      return Promise.reject(noStepHandlerError(request.prefix, "handlers"));
+    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1e3);
+    return request.followers?.length
+      ? this.#runChain(keyState, { ...request, timeMs }, context)
+      : this.#runStep(keyState, request, context, timeMs);
+  }
+
+  async #runChain(
+    keyState: RunnableKeyState,
+    first: TimedRequest,
+    context: StepContext,
+  ): Promise<StepOutcome> {
+    const { clock, inTraceOf } = this.options;
+    const { key, signal } = context;
+    const runStep = (request: TimedRequest, follower?: Follower) => {
+      const attempt = (follower ?? context).attempt;
+      const run = () => this.#runStep(keyState, request, { key, attempt, signal }, first.timeMs);
+      return follower === undefined || inTraceOf === undefined ? run() : inTraceOf(follower, run);
+    };
+    const isPure = keyState.handlers.pure === true;
+    return { reply: NO_REPLY, chain: await runChain(first, { clock, isPure, signal, runStep }) };
+  }
+
+  async #runStep(
+    keyState: RunnableKeyState,
+    request: StepRequest,
+    context: StepContext,
+    timeMs: number,
+  ): Promise<StepOutcome> {
     const { prefix, data, alarmName, endedActivity: ended, state: stored } = request;
-    const keyState = this.#byPrefix.get(prefix);
-    if (keyState === undefined) throw noStepHandlerError(prefix, "handlers");
     const named = alarmName === undefined ? undefined : keyState.namedHandlers.get(alarmName);
     if (alarmName !== undefined && named === undefined)
       throw noStepHandlerError(prefix, `alarm ${JSON.stringify(alarmName)}`);
@@ -100,10 +146,13 @@ export class KeyStateRunner implements StepRunner {
     const state = json.decode(context.key, stored, warnings);
     const before = JSON.stringify(state);
     const objects = stored === null ? null : json.noteObjects(state);
-    const timeMs = request.timeMs ?? Math.floor(this.options.clock.wallMicros() / 1e3);
     const calls = new StepCalls(keyState, this.options.random, timeMs);
-    const step = addNode(stepOf(request, context, calls), this.options.node() as KeyStep["node"]);
     const isMessage = data !== null && ended === undefined;
+    const withoutNode = stepOf(request, context, calls);
+    const step =
+      isMessage && handlers.pure === true
+        ? (Object.defineProperty(withoutNode, "node", FORBIDDEN_NODE) as KeyStep)
+        : addNode(withoutNode, this.options.node() as KeyStep["node"]);
     let returned: unknown;
     try {
       if (ended !== undefined)

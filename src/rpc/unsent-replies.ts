@@ -37,7 +37,7 @@ const FINISHED_FACTOR = 2;
 /** Smaller replies are counted only where that needs no extra work. */
 export const SMALL_BYTES = 64 * 1024;
 /** Larger replies are sent in pieces of this size, so little data remains if a reply is aborted. */
-const PIECE_BYTES = 256 * 1024;
+export const PIECE_BYTES = 256 * 1024;
 
 type WaitOptions = CallOptions & { readonly timeoutMs: number };
 
@@ -279,6 +279,11 @@ export class ReplyReservation {
   get connection(): ClientConnection {
     this.#connection ??= this.connectionOf();
     return this.#connection;
+  }
+
+  /** A reservation for another reply in the same response. */
+  createSibling(): ReplyReservation {
+    return new ReplyReservation(this.all, this.connectionOf, this.onCut);
   }
 
   /** Reserves memory for a reply before the call starts. Throws `overloaded` if that takes longer than `timeoutMs`. */

@@ -469,6 +469,8 @@ type HedgerowServiceClient interface {
 	// lose a grant that is on its way. Safe to repeat.
 	//
 	// `canceled` comes later if the node must first release a grant itself.
+	//
+	// It also cancels the call in a batch that has this `wait_id`.
 	CancelWait(context.Context, *CancelWaitRequest) (*CancelWaitResponse, error)
 	// Lists the locks and semaphores of the cluster, with their holders and waiters. The leader responds.
 	Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error)
@@ -1942,6 +1944,8 @@ type HedgerowServiceHandler interface {
 	// lose a grant that is on its way. Safe to repeat.
 	//
 	// `canceled` comes later if the node must first release a grant itself.
+	//
+	// It also cancels the call in a batch that has this `wait_id`.
 	CancelWait(context.Context, *CancelWaitRequest) (*CancelWaitResponse, error)
 	// Lists the locks and semaphores of the cluster, with their holders and waiters. The leader responds.
 	Claims(context.Context, *ClaimsRequest) (*ClaimsResponse, error)

@@ -14474,7 +14474,10 @@ type BatchedCall struct {
 	// The call's W3C trace context, as in the header `traceparent`. Empty: the call has no parent span.
 	Traceparent string `protobuf:"bytes,4,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	// As in the header `tracestate`.
-	Tracestate    string `protobuf:"bytes,5,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	Tracestate string `protobuf:"bytes,5,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	// A random id of at most 64 characters. CancelWait with it cancels this call, as an abort would cancel a request of
+	// its own. Only for SendToOwner and SendToOwnerOnce, since 0.12.0.
+	WaitId        *string `protobuf:"bytes,6,opt,name=wait_id,json=waitId,proto3,oneof" json:"wait_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14540,6 +14543,13 @@ func (x *BatchedCall) GetTraceparent() string {
 func (x *BatchedCall) GetTracestate() string {
 	if x != nil {
 		return x.Tracestate
+	}
+	return ""
+}
+
+func (x *BatchedCall) GetWaitId() string {
+	if x != nil && x.WaitId != nil {
+		return *x.WaitId
 	}
 	return ""
 }
@@ -15976,7 +15986,10 @@ type Delivery struct {
 	Stream *DeliveredStream `protobuf:"bytes,15,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Ignore this field: a worker's step has no fence. A client of 0.11.0 takes it for a fencing token, so it has a text
 	// that no database accepts as one.
-	OwnerToken    *string `protobuf:"bytes,16,opt,name=owner_token,json=ownerToken,proto3,oneof" json:"owner_token,omitempty"`
+	OwnerToken *string `protobuf:"bytes,16,opt,name=owner_token,json=ownerToken,proto3,oneof" json:"owner_token,omitempty"`
+	// Further calls of the same key, which may run after this one as a chain: see DeliveryResult.chain. A process may ignore
+	// them, and then gets them again. Only a message with a `step` and without callers has any. Since 0.12.0.
+	Followers     []*ChainedCall `protobuf:"bytes,17,rep,name=followers,proto3" json:"followers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16123,6 +16136,215 @@ func (x *Delivery) GetOwnerToken() string {
 	return ""
 }
 
+func (x *Delivery) GetFollowers() []*ChainedCall {
+	if x != nil {
+		return x.Followers
+	}
+	return nil
+}
+
+// The fields are those of Delivery.
+type ChainedCall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Attempt       uint32                 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	From          string                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	TimeoutMs     uint32                 `protobuf:"varint,5,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	Traceparent   string                 `protobuf:"bytes,6,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	Tracestate    string                 `protobuf:"bytes,7,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChainedCall) Reset() {
+	*x = ChainedCall{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChainedCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChainedCall) ProtoMessage() {}
+
+func (x *ChainedCall) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChainedCall.ProtoReflect.Descriptor instead.
+func (*ChainedCall) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+}
+
+func (x *ChainedCall) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *ChainedCall) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ChainedCall) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *ChainedCall) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *ChainedCall) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *ChainedCall) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
+}
+
+func (x *ChainedCall) GetTracestate() string {
+	if x != nil {
+		return x.Tracestate
+	}
+	return ""
+}
+
+// The result of one call of a chain. The fields are those of DeliveryResult.
+type ChainedResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Result:
+	//
+	//	*ChainedResult_Reply
+	//	*ChainedResult_Failure
+	Result    isChainedResult_Result `protobuf_oneof:"result"`
+	Rejection *Rejection             `protobuf:"bytes,3,opt,name=rejection,proto3" json:"rejection,omitempty"`
+	// With `reply`, also if it has activities. Omit its `state` if a later result has one.
+	Change *StepChange `protobuf:"bytes,4,opt,name=change,proto3" json:"change,omitempty"`
+	// The time of its handler.
+	DurationMs    float32 `protobuf:"fixed32,5,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChainedResult) Reset() {
+	*x = ChainedResult{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChainedResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChainedResult) ProtoMessage() {}
+
+func (x *ChainedResult) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChainedResult.ProtoReflect.Descriptor instead.
+func (*ChainedResult) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+}
+
+func (x *ChainedResult) GetResult() isChainedResult_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *ChainedResult) GetReply() []byte {
+	if x != nil {
+		if x, ok := x.Result.(*ChainedResult_Reply); ok {
+			return x.Reply
+		}
+	}
+	return nil
+}
+
+func (x *ChainedResult) GetFailure() string {
+	if x != nil {
+		if x, ok := x.Result.(*ChainedResult_Failure); ok {
+			return x.Failure
+		}
+	}
+	return ""
+}
+
+func (x *ChainedResult) GetRejection() *Rejection {
+	if x != nil {
+		return x.Rejection
+	}
+	return nil
+}
+
+func (x *ChainedResult) GetChange() *StepChange {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *ChainedResult) GetDurationMs() float32 {
+	if x != nil {
+		return x.DurationMs
+	}
+	return 0
+}
+
+type isChainedResult_Result interface {
+	isChainedResult_Result()
+}
+
+type ChainedResult_Reply struct {
+	Reply []byte `protobuf:"bytes,1,opt,name=reply,proto3,oneof"`
+}
+
+type ChainedResult_Failure struct {
+	Failure string `protobuf:"bytes,2,opt,name=failure,proto3,oneof"`
+}
+
+func (*ChainedResult_Reply) isChainedResult_Result() {}
+
+func (*ChainedResult_Failure) isChainedResult_Result() {}
+
 // A stream for an attached process. Read it with ReadStream, and reply with WriteStream. When the node has accepted all
 // replies, end the stream with the delivery's result: an empty `reply`, or a `failure`.
 type DeliveredStream struct {
@@ -16139,7 +16361,7 @@ type DeliveredStream struct {
 
 func (x *DeliveredStream) Reset() {
 	*x = DeliveredStream{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16151,7 +16373,7 @@ func (x *DeliveredStream) String() string {
 func (*DeliveredStream) ProtoMessage() {}
 
 func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[233]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16164,7 +16386,7 @@ func (x *DeliveredStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredStream.ProtoReflect.Descriptor instead.
 func (*DeliveredStream) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{233}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *DeliveredStream) GetId() string {
@@ -16216,7 +16438,7 @@ type StepInput struct {
 
 func (x *StepInput) Reset() {
 	*x = StepInput{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16228,7 +16450,7 @@ func (x *StepInput) String() string {
 func (*StepInput) ProtoMessage() {}
 
 func (x *StepInput) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[234]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16241,7 +16463,7 @@ func (x *StepInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepInput.ProtoReflect.Descriptor instead.
 func (*StepInput) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{234}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *StepInput) GetPrefix() string {
@@ -16324,7 +16546,7 @@ type ActivityEnd struct {
 
 func (x *ActivityEnd) Reset() {
 	*x = ActivityEnd{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16336,7 +16558,7 @@ func (x *ActivityEnd) String() string {
 func (*ActivityEnd) ProtoMessage() {}
 
 func (x *ActivityEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[235]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16349,7 +16571,7 @@ func (x *ActivityEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityEnd.ProtoReflect.Descriptor instead.
 func (*ActivityEnd) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{235}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ActivityEnd) GetId() string {
@@ -16434,7 +16656,7 @@ type ActivityFailure struct {
 
 func (x *ActivityFailure) Reset() {
 	*x = ActivityFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16446,7 +16668,7 @@ func (x *ActivityFailure) String() string {
 func (*ActivityFailure) ProtoMessage() {}
 
 func (x *ActivityFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[236]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16459,7 +16681,7 @@ func (x *ActivityFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityFailure.ProtoReflect.Descriptor instead.
 func (*ActivityFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{236}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ActivityFailure) GetReason() string {
@@ -16507,7 +16729,7 @@ type NamedAlarmTimes struct {
 
 func (x *NamedAlarmTimes) Reset() {
 	*x = NamedAlarmTimes{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16519,7 +16741,7 @@ func (x *NamedAlarmTimes) String() string {
 func (*NamedAlarmTimes) ProtoMessage() {}
 
 func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[237]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16532,7 +16754,7 @@ func (x *NamedAlarmTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTimes.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTimes) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{237}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *NamedAlarmTimes) GetTimes() []*NamedAlarmTime {
@@ -16553,7 +16775,7 @@ type NamedAlarmTime struct {
 
 func (x *NamedAlarmTime) Reset() {
 	*x = NamedAlarmTime{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16565,7 +16787,7 @@ func (x *NamedAlarmTime) String() string {
 func (*NamedAlarmTime) ProtoMessage() {}
 
 func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[238]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16578,7 +16800,7 @@ func (x *NamedAlarmTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmTime.ProtoReflect.Descriptor instead.
 func (*NamedAlarmTime) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{238}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *NamedAlarmTime) GetName() string {
@@ -16621,7 +16843,7 @@ type StepChange struct {
 
 func (x *StepChange) Reset() {
 	*x = StepChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16633,7 +16855,7 @@ func (x *StepChange) String() string {
 func (*StepChange) ProtoMessage() {}
 
 func (x *StepChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[239]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16646,7 +16868,7 @@ func (x *StepChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepChange.ProtoReflect.Descriptor instead.
 func (*StepChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{239}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *StepChange) GetState() string {
@@ -16719,7 +16941,7 @@ type ActivityStart struct {
 
 func (x *ActivityStart) Reset() {
 	*x = ActivityStart{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16731,7 +16953,7 @@ func (x *ActivityStart) String() string {
 func (*ActivityStart) ProtoMessage() {}
 
 func (x *ActivityStart) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[240]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16744,7 +16966,7 @@ func (x *ActivityStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityStart.ProtoReflect.Descriptor instead.
 func (*ActivityStart) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{240}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *ActivityStart) GetId() string {
@@ -16778,7 +17000,7 @@ type NamedAlarmChanges struct {
 
 func (x *NamedAlarmChanges) Reset() {
 	*x = NamedAlarmChanges{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16790,7 +17012,7 @@ func (x *NamedAlarmChanges) String() string {
 func (*NamedAlarmChanges) ProtoMessage() {}
 
 func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[241]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16803,7 +17025,7 @@ func (x *NamedAlarmChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChanges.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChanges) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{241}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *NamedAlarmChanges) GetChanges() []*NamedAlarmChange {
@@ -16827,7 +17049,7 @@ type NamedAlarmChange struct {
 
 func (x *NamedAlarmChange) Reset() {
 	*x = NamedAlarmChange{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16839,7 +17061,7 @@ func (x *NamedAlarmChange) String() string {
 func (*NamedAlarmChange) ProtoMessage() {}
 
 func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[242]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16852,7 +17074,7 @@ func (x *NamedAlarmChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedAlarmChange.ProtoReflect.Descriptor instead.
 func (*NamedAlarmChange) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{242}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *NamedAlarmChange) GetName() string {
@@ -16896,7 +17118,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16908,7 +17130,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[243]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16921,7 +17143,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{243}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *Rejection) GetCode() string {
@@ -16950,7 +17172,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16962,7 +17184,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[244]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16975,7 +17197,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{244}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -17017,13 +17239,19 @@ type DeliveryResult struct {
 	// In place of `change`, if the step starts or cancels activities. A node of 0.11.0 then fails the step for lack of
 	// `change`, and so never stores a state without its activities.
 	ChangeWithActivities *StepChange `protobuf:"bytes,9,opt,name=change_with_activities,json=changeWithActivities,proto3" json:"change_with_activities,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// In place of all other fields but `number`, for a delivery with `followers`: the results of its own call and of the first
+	// followers. The node stores them in one commit, and delivers the other followers again. Each call runs on the state and the
+	// alarms that the previous ones have left. Unless the actor is pure, a chain ends with its first change.
+	//
+	// If the delivery is canceled or its grant is lost, or a handler exits, give a `failure` in place of this.
+	Chain         []*ChainedResult `protobuf:"bytes,10,rep,name=chain,proto3" json:"chain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17035,7 +17263,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[245]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17048,7 +17276,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{245}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -17127,6 +17355,13 @@ func (x *DeliveryResult) GetChangeWithActivities() *StepChange {
 	return nil
 }
 
+func (x *DeliveryResult) GetChain() []*ChainedResult {
+	if x != nil {
+		return x.Chain
+	}
+	return nil
+}
+
 type isDeliveryResult_Result interface {
 	isDeliveryResult_Result()
 }
@@ -17160,7 +17395,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17172,7 +17407,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[246]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17185,7 +17420,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{246}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{248}
 }
 
 type DetachRequest struct {
@@ -17200,7 +17435,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17212,7 +17447,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[247]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17225,7 +17460,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{247}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -17250,7 +17485,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17262,7 +17497,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[248]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17275,7 +17510,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{248}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{250}
 }
 
 type LookUpSharderRequest struct {
@@ -17291,7 +17526,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17303,7 +17538,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[249]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17316,7 +17551,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{249}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -17350,7 +17585,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17362,7 +17597,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[250]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17375,7 +17610,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{250}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -17419,7 +17654,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17431,7 +17666,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[251]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17444,7 +17679,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{251}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -17544,7 +17779,7 @@ type ErrorFacts struct {
 
 func (x *ErrorFacts) Reset() {
 	*x = ErrorFacts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17556,7 +17791,7 @@ func (x *ErrorFacts) String() string {
 func (*ErrorFacts) ProtoMessage() {}
 
 func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[252]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17569,7 +17804,7 @@ func (x *ErrorFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFacts.ProtoReflect.Descriptor instead.
 func (*ErrorFacts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{252}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *ErrorFacts) GetMethod() string {
@@ -17617,7 +17852,7 @@ type CountQueuedCallsRequest struct {
 
 func (x *CountQueuedCallsRequest) Reset() {
 	*x = CountQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17629,7 +17864,7 @@ func (x *CountQueuedCallsRequest) String() string {
 func (*CountQueuedCallsRequest) ProtoMessage() {}
 
 func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[253]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17642,7 +17877,7 @@ func (x *CountQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{253}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *CountQueuedCallsRequest) GetAskProblems() bool {
@@ -17668,7 +17903,7 @@ type CountQueuedCallsResponse struct {
 
 func (x *CountQueuedCallsResponse) Reset() {
 	*x = CountQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17680,7 +17915,7 @@ func (x *CountQueuedCallsResponse) String() string {
 func (*CountQueuedCallsResponse) ProtoMessage() {}
 
 func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[254]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17693,7 +17928,7 @@ func (x *CountQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{254}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *CountQueuedCallsResponse) GetHasInbox() bool {
@@ -17735,7 +17970,7 @@ type InboxSetupReport struct {
 
 func (x *InboxSetupReport) Reset() {
 	*x = InboxSetupReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17747,7 +17982,7 @@ func (x *InboxSetupReport) String() string {
 func (*InboxSetupReport) ProtoMessage() {}
 
 func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[255]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17760,7 +17995,7 @@ func (x *InboxSetupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxSetupReport.ProtoReflect.Descriptor instead.
 func (*InboxSetupReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{255}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *InboxSetupReport) GetProblems() []*InboxProblem {
@@ -17785,7 +18020,7 @@ type InboxProblem struct {
 
 func (x *InboxProblem) Reset() {
 	*x = InboxProblem{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17797,7 +18032,7 @@ func (x *InboxProblem) String() string {
 func (*InboxProblem) ProtoMessage() {}
 
 func (x *InboxProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[256]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17810,7 +18045,7 @@ func (x *InboxProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InboxProblem.ProtoReflect.Descriptor instead.
 func (*InboxProblem) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{256}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *InboxProblem) GetProblem() string {
@@ -17859,7 +18094,7 @@ type QueuedCallCounts struct {
 
 func (x *QueuedCallCounts) Reset() {
 	*x = QueuedCallCounts{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17871,7 +18106,7 @@ func (x *QueuedCallCounts) String() string {
 func (*QueuedCallCounts) ProtoMessage() {}
 
 func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[257]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17884,7 +18119,7 @@ func (x *QueuedCallCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallCounts.ProtoReflect.Descriptor instead.
 func (*QueuedCallCounts) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{257}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *QueuedCallCounts) GetPrefix() string {
@@ -17961,7 +18196,7 @@ type ListQueuedCallsRequest struct {
 
 func (x *ListQueuedCallsRequest) Reset() {
 	*x = ListQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17973,7 +18208,7 @@ func (x *ListQueuedCallsRequest) String() string {
 func (*ListQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[258]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17986,7 +18221,7 @@ func (x *ListQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{258}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *ListQueuedCallsRequest) GetKey() string {
@@ -18036,7 +18271,7 @@ type ListQueuedCallsResponse struct {
 
 func (x *ListQueuedCallsResponse) Reset() {
 	*x = ListQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18048,7 +18283,7 @@ func (x *ListQueuedCallsResponse) String() string {
 func (*ListQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[259]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18061,7 +18296,7 @@ func (x *ListQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{259}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *ListQueuedCallsResponse) GetCalls() []*QueuedCallStatus {
@@ -18102,7 +18337,7 @@ type QueuedCallStatus struct {
 
 func (x *QueuedCallStatus) Reset() {
 	*x = QueuedCallStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18114,7 +18349,7 @@ func (x *QueuedCallStatus) String() string {
 func (*QueuedCallStatus) ProtoMessage() {}
 
 func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[260]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18127,7 +18362,7 @@ func (x *QueuedCallStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallStatus.ProtoReflect.Descriptor instead.
 func (*QueuedCallStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{260}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *QueuedCallStatus) GetId() string {
@@ -18199,7 +18434,7 @@ type RetryQueuedCallsRequest struct {
 
 func (x *RetryQueuedCallsRequest) Reset() {
 	*x = RetryQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18211,7 +18446,7 @@ func (x *RetryQueuedCallsRequest) String() string {
 func (*RetryQueuedCallsRequest) ProtoMessage() {}
 
 func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[261]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18224,7 +18459,7 @@ func (x *RetryQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{261}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *RetryQueuedCallsRequest) GetKey() string {
@@ -18274,7 +18509,7 @@ type RetryQueuedCallsResponse struct {
 
 func (x *RetryQueuedCallsResponse) Reset() {
 	*x = RetryQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[262]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18286,7 +18521,7 @@ func (x *RetryQueuedCallsResponse) String() string {
 func (*RetryQueuedCallsResponse) ProtoMessage() {}
 
 func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[262]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18299,7 +18534,7 @@ func (x *RetryQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*RetryQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{262}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *RetryQueuedCallsResponse) GetRetried() uint32 {
@@ -18329,7 +18564,7 @@ type ImportQueuedCallsRequest struct {
 
 func (x *ImportQueuedCallsRequest) Reset() {
 	*x = ImportQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[263]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18341,7 +18576,7 @@ func (x *ImportQueuedCallsRequest) String() string {
 func (*ImportQueuedCallsRequest) ProtoMessage() {}
 
 func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[263]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18354,7 +18589,7 @@ func (x *ImportQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{263}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *ImportQueuedCallsRequest) GetCalls() []*QueuedCallStatus {
@@ -18381,7 +18616,7 @@ type ImportQueuedCallsResponse struct {
 
 func (x *ImportQueuedCallsResponse) Reset() {
 	*x = ImportQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[264]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18393,7 +18628,7 @@ func (x *ImportQueuedCallsResponse) String() string {
 func (*ImportQueuedCallsResponse) ProtoMessage() {}
 
 func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[264]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18406,7 +18641,7 @@ func (x *ImportQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*ImportQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{264}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *ImportQueuedCallsResponse) GetNewIds() []string {
@@ -18434,7 +18669,7 @@ type DiscardQueuedCallsRequest struct {
 
 func (x *DiscardQueuedCallsRequest) Reset() {
 	*x = DiscardQueuedCallsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[265]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18446,7 +18681,7 @@ func (x *DiscardQueuedCallsRequest) String() string {
 func (*DiscardQueuedCallsRequest) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[265]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18459,7 +18694,7 @@ func (x *DiscardQueuedCallsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsRequest.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{265}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *DiscardQueuedCallsRequest) GetKey() string {
@@ -18508,7 +18743,7 @@ type QueuedCallIds struct {
 
 func (x *QueuedCallIds) Reset() {
 	*x = QueuedCallIds{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[266]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18520,7 +18755,7 @@ func (x *QueuedCallIds) String() string {
 func (*QueuedCallIds) ProtoMessage() {}
 
 func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[266]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18533,7 +18768,7 @@ func (x *QueuedCallIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedCallIds.ProtoReflect.Descriptor instead.
 func (*QueuedCallIds) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{266}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *QueuedCallIds) GetIds() []string {
@@ -18553,7 +18788,7 @@ type DiscardQueuedCallsResponse struct {
 
 func (x *DiscardQueuedCallsResponse) Reset() {
 	*x = DiscardQueuedCallsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[267]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18565,7 +18800,7 @@ func (x *DiscardQueuedCallsResponse) String() string {
 func (*DiscardQueuedCallsResponse) ProtoMessage() {}
 
 func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[267]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18578,7 +18813,7 @@ func (x *DiscardQueuedCallsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardQueuedCallsResponse.ProtoReflect.Descriptor instead.
 func (*DiscardQueuedCallsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{267}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *DiscardQueuedCallsResponse) GetDiscarded() uint32 {
@@ -18601,7 +18836,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[268]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18613,7 +18848,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[268]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18626,7 +18861,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{268}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -19768,7 +20003,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"send_alone\x18\x02 \x03(\rR\tsendAlone\x12\x16\n" +
 	"\x06failed\x18\x03 \x03(\rR\x06failed\x12\x14\n" +
-	"\x05error\x18\x04 \x01(\tR\x05error\"\xa0\x01\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"\xca\x01\n" +
 	"\vBatchedCall\x12\x16\n" +
 	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
 	"\arequest\x18\x02 \x01(\fR\arequest\x12\x1d\n" +
@@ -19777,7 +20012,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\vtraceparent\x18\x04 \x01(\tR\vtraceparent\x12\x1e\n" +
 	"\n" +
 	"tracestate\x18\x05 \x01(\tR\n" +
-	"tracestate\"\xa2\x01\n" +
+	"tracestate\x12\x1c\n" +
+	"\await_id\x18\x06 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n" +
+	"\n" +
+	"\b_wait_id\"\xa2\x01\n" +
 	"\rBatchedResult\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\bresponse\x18\x02 \x01(\fH\x00R\bresponse\x121\n" +
@@ -19923,7 +20161,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bcanceled\x18\x02 \x03(\x04R\bcanceled\x123\n" +
 	"\amembers\x18\x03 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\x12\x1b\n" +
 	"\trenew_now\x18\x04 \x01(\bR\brenewNow\x12\x10\n" +
-	"\x03gap\x18\x05 \x01(\bR\x03gap\"\xf4\x03\n" +
+	"\x03gap\x18\x05 \x01(\bR\x03gap\"\xac\x04\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n" +
@@ -19945,8 +20183,28 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04step\x18\x0e \x01(\v2\x16.hedgerow.v1.StepInputR\x04step\x124\n" +
 	"\x06stream\x18\x0f \x01(\v2\x1c.hedgerow.v1.DeliveredStreamR\x06stream\x12$\n" +
 	"\vowner_token\x18\x10 \x01(\tH\x00R\n" +
-	"ownerToken\x88\x01\x01B\x0e\n" +
-	"\f_owner_token\"\xc7\x01\n" +
+	"ownerToken\x88\x01\x01\x126\n" +
+	"\tfollowers\x18\x11 \x03(\v2\x18.hedgerow.v1.ChainedCallR\tfollowersB\x0e\n" +
+	"\f_owner_token\"\xc0\x01\n" +
+	"\vChainedCall\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
+	"\aattempt\x18\x03 \x01(\rR\aattempt\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\tR\x04from\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x05 \x01(\rR\ttimeoutMs\x12 \n" +
+	"\vtraceparent\x18\x06 \x01(\tR\vtraceparent\x12\x1e\n" +
+	"\n" +
+	"tracestate\x18\a \x01(\tR\n" +
+	"tracestate\"\xd5\x01\n" +
+	"\rChainedResult\x12\x16\n" +
+	"\x05reply\x18\x01 \x01(\fH\x00R\x05reply\x12\x1a\n" +
+	"\afailure\x18\x02 \x01(\tH\x00R\afailure\x124\n" +
+	"\trejection\x18\x03 \x01(\v2\x16.hedgerow.v1.RejectionR\trejection\x12/\n" +
+	"\x06change\x18\x04 \x01(\v2\x17.hedgerow.v1.StepChangeR\x06change\x12\x1f\n" +
+	"\vduration_ms\x18\x05 \x01(\x02R\n" +
+	"durationMsB\b\n" +
+	"\x06result\"\xc7\x01\n" +
 	"\x0fDeliveredStream\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12F\n" +
 	"\bmetadata\x18\x02 \x03(\v2*.hedgerow.v1.DeliveredStream.MetadataEntryR\bmetadata\x12\x1f\n" +
@@ -20024,7 +20282,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
 	"attachment\x125\n" +
-	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\xad\x03\n" +
+	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\xdf\x03\n" +
 	"\x0eDeliveryResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x05reply\x18\x02 \x01(\fH\x00R\x05reply\x12\x1a\n" +
@@ -20035,7 +20293,9 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"has_exited\x18\a \x01(\bH\x01R\thasExited\x88\x01\x01\x12,\n" +
 	"\x0fwas_interrupted\x18\b \x01(\bH\x02R\x0ewasInterrupted\x88\x01\x01\x12M\n" +
-	"\x16change_with_activities\x18\t \x01(\v2\x17.hedgerow.v1.StepChangeR\x14changeWithActivitiesB\b\n" +
+	"\x16change_with_activities\x18\t \x01(\v2\x17.hedgerow.v1.StepChangeR\x14changeWithActivities\x120\n" +
+	"\x05chain\x18\n" +
+	" \x03(\v2\x1a.hedgerow.v1.ChainedResultR\x05chainB\b\n" +
 	"\x06resultB\r\n" +
 	"\v_has_exitedB\x12\n" +
 	"\x10_was_interrupted\"\x1a\n" +
@@ -20288,7 +20548,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 277)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 279)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(AlarmPhase)(0),                    // 0: hedgerow.v1.AlarmPhase
 	(ActivityAction)(0),                // 1: hedgerow.v1.ActivityAction
@@ -20526,58 +20786,60 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*WatchAttachmentRequest)(nil),     // 233: hedgerow.v1.WatchAttachmentRequest
 	(*WatchAttachmentResponse)(nil),    // 234: hedgerow.v1.WatchAttachmentResponse
 	(*Delivery)(nil),                   // 235: hedgerow.v1.Delivery
-	(*DeliveredStream)(nil),            // 236: hedgerow.v1.DeliveredStream
-	(*StepInput)(nil),                  // 237: hedgerow.v1.StepInput
-	(*ActivityEnd)(nil),                // 238: hedgerow.v1.ActivityEnd
-	(*ActivityFailure)(nil),            // 239: hedgerow.v1.ActivityFailure
-	(*NamedAlarmTimes)(nil),            // 240: hedgerow.v1.NamedAlarmTimes
-	(*NamedAlarmTime)(nil),             // 241: hedgerow.v1.NamedAlarmTime
-	(*StepChange)(nil),                 // 242: hedgerow.v1.StepChange
-	(*ActivityStart)(nil),              // 243: hedgerow.v1.ActivityStart
-	(*NamedAlarmChanges)(nil),          // 244: hedgerow.v1.NamedAlarmChanges
-	(*NamedAlarmChange)(nil),           // 245: hedgerow.v1.NamedAlarmChange
-	(*Rejection)(nil),                  // 246: hedgerow.v1.Rejection
-	(*FinishDeliveriesRequest)(nil),    // 247: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),             // 248: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil),   // 249: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),              // 250: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),             // 251: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),       // 252: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),      // 253: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),                // 254: hedgerow.v1.ErrorDetail
-	(*ErrorFacts)(nil),                 // 255: hedgerow.v1.ErrorFacts
-	(*CountQueuedCallsRequest)(nil),    // 256: hedgerow.v1.CountQueuedCallsRequest
-	(*CountQueuedCallsResponse)(nil),   // 257: hedgerow.v1.CountQueuedCallsResponse
-	(*InboxSetupReport)(nil),           // 258: hedgerow.v1.InboxSetupReport
-	(*InboxProblem)(nil),               // 259: hedgerow.v1.InboxProblem
-	(*QueuedCallCounts)(nil),           // 260: hedgerow.v1.QueuedCallCounts
-	(*ListQueuedCallsRequest)(nil),     // 261: hedgerow.v1.ListQueuedCallsRequest
-	(*ListQueuedCallsResponse)(nil),    // 262: hedgerow.v1.ListQueuedCallsResponse
-	(*QueuedCallStatus)(nil),           // 263: hedgerow.v1.QueuedCallStatus
-	(*RetryQueuedCallsRequest)(nil),    // 264: hedgerow.v1.RetryQueuedCallsRequest
-	(*RetryQueuedCallsResponse)(nil),   // 265: hedgerow.v1.RetryQueuedCallsResponse
-	(*ImportQueuedCallsRequest)(nil),   // 266: hedgerow.v1.ImportQueuedCallsRequest
-	(*ImportQueuedCallsResponse)(nil),  // 267: hedgerow.v1.ImportQueuedCallsResponse
-	(*DiscardQueuedCallsRequest)(nil),  // 268: hedgerow.v1.DiscardQueuedCallsRequest
-	(*QueuedCallIds)(nil),              // 269: hedgerow.v1.QueuedCallIds
-	(*DiscardQueuedCallsResponse)(nil), // 270: hedgerow.v1.DiscardQueuedCallsResponse
-	(*LostRecords)(nil),                // 271: hedgerow.v1.LostRecords
-	nil,                                // 272: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                                // 273: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                                // 274: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                                // 275: hedgerow.v1.OpenStreamRequest.MetadataEntry
-	nil,                                // 276: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
-	nil,                                // 277: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
-	nil,                                // 278: hedgerow.v1.Grants.ShardTokensEntry
-	nil,                                // 279: hedgerow.v1.DeliveredStream.MetadataEntry
-	(*timestamppb.Timestamp)(nil),      // 280: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 281: google.protobuf.Duration
+	(*ChainedCall)(nil),                // 236: hedgerow.v1.ChainedCall
+	(*ChainedResult)(nil),              // 237: hedgerow.v1.ChainedResult
+	(*DeliveredStream)(nil),            // 238: hedgerow.v1.DeliveredStream
+	(*StepInput)(nil),                  // 239: hedgerow.v1.StepInput
+	(*ActivityEnd)(nil),                // 240: hedgerow.v1.ActivityEnd
+	(*ActivityFailure)(nil),            // 241: hedgerow.v1.ActivityFailure
+	(*NamedAlarmTimes)(nil),            // 242: hedgerow.v1.NamedAlarmTimes
+	(*NamedAlarmTime)(nil),             // 243: hedgerow.v1.NamedAlarmTime
+	(*StepChange)(nil),                 // 244: hedgerow.v1.StepChange
+	(*ActivityStart)(nil),              // 245: hedgerow.v1.ActivityStart
+	(*NamedAlarmChanges)(nil),          // 246: hedgerow.v1.NamedAlarmChanges
+	(*NamedAlarmChange)(nil),           // 247: hedgerow.v1.NamedAlarmChange
+	(*Rejection)(nil),                  // 248: hedgerow.v1.Rejection
+	(*FinishDeliveriesRequest)(nil),    // 249: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),             // 250: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil),   // 251: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),              // 252: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),             // 253: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),       // 254: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),      // 255: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),                // 256: hedgerow.v1.ErrorDetail
+	(*ErrorFacts)(nil),                 // 257: hedgerow.v1.ErrorFacts
+	(*CountQueuedCallsRequest)(nil),    // 258: hedgerow.v1.CountQueuedCallsRequest
+	(*CountQueuedCallsResponse)(nil),   // 259: hedgerow.v1.CountQueuedCallsResponse
+	(*InboxSetupReport)(nil),           // 260: hedgerow.v1.InboxSetupReport
+	(*InboxProblem)(nil),               // 261: hedgerow.v1.InboxProblem
+	(*QueuedCallCounts)(nil),           // 262: hedgerow.v1.QueuedCallCounts
+	(*ListQueuedCallsRequest)(nil),     // 263: hedgerow.v1.ListQueuedCallsRequest
+	(*ListQueuedCallsResponse)(nil),    // 264: hedgerow.v1.ListQueuedCallsResponse
+	(*QueuedCallStatus)(nil),           // 265: hedgerow.v1.QueuedCallStatus
+	(*RetryQueuedCallsRequest)(nil),    // 266: hedgerow.v1.RetryQueuedCallsRequest
+	(*RetryQueuedCallsResponse)(nil),   // 267: hedgerow.v1.RetryQueuedCallsResponse
+	(*ImportQueuedCallsRequest)(nil),   // 268: hedgerow.v1.ImportQueuedCallsRequest
+	(*ImportQueuedCallsResponse)(nil),  // 269: hedgerow.v1.ImportQueuedCallsResponse
+	(*DiscardQueuedCallsRequest)(nil),  // 270: hedgerow.v1.DiscardQueuedCallsRequest
+	(*QueuedCallIds)(nil),              // 271: hedgerow.v1.QueuedCallIds
+	(*DiscardQueuedCallsResponse)(nil), // 272: hedgerow.v1.DiscardQueuedCallsResponse
+	(*LostRecords)(nil),                // 273: hedgerow.v1.LostRecords
+	nil,                                // 274: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                                // 275: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                                // 276: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                                // 277: hedgerow.v1.OpenStreamRequest.MetadataEntry
+	nil,                                // 278: hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	nil,                                // 279: hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	nil,                                // 280: hedgerow.v1.Grants.ShardTokensEntry
+	nil,                                // 281: hedgerow.v1.DeliveredStream.MetadataEntry
+	(*timestamppb.Timestamp)(nil),      // 282: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 283: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	20,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	19,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	14,  // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	280, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	282, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	10,  // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	9,   // 5: hedgerow.v1.StatusResponse.handler_gaps:type_name -> hedgerow.v1.HandlerGap
 	5,   // 6: hedgerow.v1.StatusResponse.workers:type_name -> hedgerow.v1.WorkerReport
@@ -20588,45 +20850,45 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	13,  // 11: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	12,  // 12: hedgerow.v1.NodeProcesses.last_handler_failure:type_name -> hedgerow.v1.HandlerFailure
 	5,   // 13: hedgerow.v1.NodeProcesses.workers:type_name -> hedgerow.v1.WorkerReport
-	281, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
+	283, // 14: hedgerow.v1.HandlerFailure.age:type_name -> google.protobuf.Duration
 	15,  // 15: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	16,  // 16: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	272, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	274, // 17: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	18,  // 18: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	17,  // 19: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	281, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	283, // 20: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	20,  // 21: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	24,  // 22: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	280, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	280, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	282, // 23: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	282, // 24: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	27,  // 25: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	28,  // 26: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	24,  // 27: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	280, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	281, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	280, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	282, // 28: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	283, // 29: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	282, // 30: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	24,  // 31: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	280, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	280, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	282, // 32: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	282, // 33: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	24,  // 34: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	280, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	280, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	282, // 35: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	282, // 36: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	36,  // 37: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	280, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	281, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	282, // 38: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	283, // 39: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	36,  // 40: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	41,  // 41: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	280, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	280, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	281, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
+	282, // 42: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	282, // 43: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	283, // 44: hedgerow.v1.SendToOwnerOnceRequest.id_ttl:type_name -> google.protobuf.Duration
 	53,  // 45: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	273, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	275, // 46: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	56,  // 47: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	274, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	276, // 48: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	58,  // 49: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	275, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
+	277, // 50: hedgerow.v1.OpenStreamRequest.metadata:type_name -> hedgerow.v1.OpenStreamRequest.MetadataEntry
 	61,  // 51: hedgerow.v1.OpenStreamRequest.members:type_name -> hedgerow.v1.StreamMembers
-	281, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
+	283, // 52: hedgerow.v1.OpenStreamRequest.accept_timeout:type_name -> google.protobuf.Duration
 	59,  // 53: hedgerow.v1.WriteStreamRequest.messages:type_name -> hedgerow.v1.ByteBatch
 	69,  // 54: hedgerow.v1.ReadStreamResponse.parts:type_name -> hedgerow.v1.StreamPart
 	58,  // 55: hedgerow.v1.ReadStreamResponse.failure:type_name -> hedgerow.v1.StreamFailure
@@ -20635,7 +20897,7 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	36,  // 58: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	36,  // 59: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	58,  // 60: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	281, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	283, // 61: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
 	77,  // 62: hedgerow.v1.PublishRequest.messages:type_name -> hedgerow.v1.TopicMessage
 	85,  // 63: hedgerow.v1.WatchFeedRequest.add:type_name -> hedgerow.v1.FeedItem
 	83,  // 64: hedgerow.v1.WatchFeedResponse.opened:type_name -> hedgerow.v1.FeedItemsOpened
@@ -20643,38 +20905,38 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	75,  // 66: hedgerow.v1.WatchFeedResponse.prefix:type_name -> hedgerow.v1.WatchPrefixResponse
 	80,  // 67: hedgerow.v1.WatchFeedResponse.topic:type_name -> hedgerow.v1.SubscribeResponse
 	84,  // 68: hedgerow.v1.WatchFeedResponse.failure:type_name -> hedgerow.v1.FeedFailure
-	254, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
+	256, // 69: hedgerow.v1.FeedFailure.detail:type_name -> hedgerow.v1.ErrorDetail
 	72,  // 70: hedgerow.v1.FeedItem.log:type_name -> hedgerow.v1.WatchLogRequest
 	74,  // 71: hedgerow.v1.FeedItem.prefix:type_name -> hedgerow.v1.WatchPrefixRequest
 	79,  // 72: hedgerow.v1.FeedItem.topic:type_name -> hedgerow.v1.SubscribeRequest
 	85,  // 73: hedgerow.v1.ChangeFeedRequest.add:type_name -> hedgerow.v1.FeedItem
-	281, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	281, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	281, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	281, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	281, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	281, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	281, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	283, // 74: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	283, // 75: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	283, // 76: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	283, // 77: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	283, // 78: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	283, // 79: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	283, // 80: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	100, // 81: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	100, // 82: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	101, // 83: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	101, // 84: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	281, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	281, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	280, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	283, // 85: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	283, // 86: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	282, // 87: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	101, // 88: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	281, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	283, // 89: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	101, // 90: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	281, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	283, // 91: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	110, // 92: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	113, // 93: hedgerow.v1.StatePrefixesResponse.history:type_name -> hedgerow.v1.StateHistoryTimes
-	276, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
+	278, // 94: hedgerow.v1.StateHistoryTimes.ms_by_prefix:type_name -> hedgerow.v1.StateHistoryTimes.MsByPrefixEntry
 	120, // 95: hedgerow.v1.AlarmCountsResponse.prefixes:type_name -> hedgerow.v1.PrefixAlarms
 	121, // 96: hedgerow.v1.PrefixAlarms.late_causes:type_name -> hedgerow.v1.LateAlarmCause
 	0,   // 97: hedgerow.v1.AlarmsRequest.phases:type_name -> hedgerow.v1.AlarmPhase
 	124, // 98: hedgerow.v1.AlarmsResponse.alarms:type_name -> hedgerow.v1.AlarmStatus
 	0,   // 99: hedgerow.v1.AlarmStatus.phase:type_name -> hedgerow.v1.AlarmPhase
-	280, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
+	282, // 100: hedgerow.v1.AlarmStatus.time:type_name -> google.protobuf.Timestamp
 	147, // 101: hedgerow.v1.AlarmStatus.running:type_name -> hedgerow.v1.RunningStep
 	127, // 102: hedgerow.v1.RetryAlarmsResponse.skipped:type_name -> hedgerow.v1.SkippedKeys
 	36,  // 103: hedgerow.v1.GetActorResponse.state:type_name -> hedgerow.v1.Entry
@@ -20684,63 +20946,63 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	148, // 107: hedgerow.v1.GetActorResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
 	151, // 108: hedgerow.v1.GetActorResponse.problems:type_name -> hedgerow.v1.StepProblem
 	130, // 109: hedgerow.v1.GetActorResponse.activities:type_name -> hedgerow.v1.ActivityStatus
-	280, // 110: hedgerow.v1.ActivityStatus.start_time:type_name -> google.protobuf.Timestamp
-	280, // 111: hedgerow.v1.ActivityStatus.time:type_name -> google.protobuf.Timestamp
+	282, // 110: hedgerow.v1.ActivityStatus.start_time:type_name -> google.protobuf.Timestamp
+	282, // 111: hedgerow.v1.ActivityStatus.time:type_name -> google.protobuf.Timestamp
 	133, // 112: hedgerow.v1.CountActivitiesResponse.names:type_name -> hedgerow.v1.ActivityCounts
-	281, // 113: hedgerow.v1.ActivityCounts.longest_wait:type_name -> google.protobuf.Duration
+	283, // 113: hedgerow.v1.ActivityCounts.longest_wait:type_name -> google.protobuf.Duration
 	130, // 114: hedgerow.v1.ListActivitiesResponse.activities:type_name -> hedgerow.v1.ActivityStatus
 	1,   // 115: hedgerow.v1.ChangeActivityRequest.action:type_name -> hedgerow.v1.ActivityAction
 	130, // 116: hedgerow.v1.ChangeActivityResponse.activity:type_name -> hedgerow.v1.ActivityStatus
 	141, // 117: hedgerow.v1.AcquireActivitiesRequest.offers:type_name -> hedgerow.v1.ActivityOffer
-	281, // 118: hedgerow.v1.AcquireActivitiesRequest.wait:type_name -> google.protobuf.Duration
+	283, // 118: hedgerow.v1.AcquireActivitiesRequest.wait:type_name -> google.protobuf.Duration
 	226, // 119: hedgerow.v1.ActivityOffer.handler:type_name -> hedgerow.v1.NamedAlarmHandler
 	143, // 120: hedgerow.v1.AcquireActivitiesResponse.attempts:type_name -> hedgerow.v1.ActivityAttempt
-	281, // 121: hedgerow.v1.AcquireActivitiesResponse.lease:type_name -> google.protobuf.Duration
-	281, // 122: hedgerow.v1.AcquireActivitiesResponse.held_for:type_name -> google.protobuf.Duration
+	283, // 121: hedgerow.v1.AcquireActivitiesResponse.lease:type_name -> google.protobuf.Duration
+	283, // 122: hedgerow.v1.AcquireActivitiesResponse.held_for:type_name -> google.protobuf.Duration
 	24,  // 123: hedgerow.v1.ActivityAttempt.fence:type_name -> hedgerow.v1.Fence
 	145, // 124: hedgerow.v1.FinishActivitiesRequest.attempts:type_name -> hedgerow.v1.FinishedAttempt
-	246, // 125: hedgerow.v1.FinishedAttempt.rejection:type_name -> hedgerow.v1.Rejection
-	281, // 126: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
-	281, // 127: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
-	281, // 128: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
-	281, // 129: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
+	248, // 125: hedgerow.v1.FinishedAttempt.rejection:type_name -> hedgerow.v1.Rejection
+	283, // 126: hedgerow.v1.RunningStep.age:type_name -> google.protobuf.Duration
+	283, // 127: hedgerow.v1.RunningStep.timeout:type_name -> google.protobuf.Duration
+	283, // 128: hedgerow.v1.RunningStep.stage_age:type_name -> google.protobuf.Duration
+	283, // 129: hedgerow.v1.RunningStep.longest_wait:type_name -> google.protobuf.Duration
 	147, // 130: hedgerow.v1.ListRunningStepsResponse.steps:type_name -> hedgerow.v1.RunningStep
 	152, // 131: hedgerow.v1.ListRunningStepsResponse.full_workers:type_name -> hedgerow.v1.FullWorker
 	148, // 132: hedgerow.v1.ListRunningStepsResponse.unreported:type_name -> hedgerow.v1.UnreportedNode
 	151, // 133: hedgerow.v1.ListRunningStepsResponse.problems:type_name -> hedgerow.v1.StepProblem
 	147, // 134: hedgerow.v1.FullWorker.oldest:type_name -> hedgerow.v1.RunningStep
-	281, // 135: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
-	280, // 136: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
+	283, // 135: hedgerow.v1.FullWorker.full_for:type_name -> google.protobuf.Duration
+	282, // 136: hedgerow.v1.ChangeAlarmRequest.set:type_name -> google.protobuf.Timestamp
 	124, // 137: hedgerow.v1.ChangeAlarmResponse.previous:type_name -> hedgerow.v1.AlarmStatus
 	124, // 138: hedgerow.v1.ChangeAlarmResponse.alarm:type_name -> hedgerow.v1.AlarmStatus
-	280, // 139: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
+	282, // 139: hedgerow.v1.EraseActorRequest.valid_until:type_name -> google.protobuf.Timestamp
 	160, // 140: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	280, // 141: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	280, // 142: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	282, // 141: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	282, // 142: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	161, // 143: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	280, // 144: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	280, // 145: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	280, // 146: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	280, // 147: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	282, // 144: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	282, // 145: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	282, // 146: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	282, // 147: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
 	161, // 148: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
 	161, // 149: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	280, // 150: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
+	282, // 150: hedgerow.v1.RepeatRunRequest.time:type_name -> google.protobuf.Timestamp
 	161, // 151: hedgerow.v1.RepeatRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	170, // 152: hedgerow.v1.SharedSchedulesResponse.schedules:type_name -> hedgerow.v1.SharedSchedule
 	160, // 153: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
 	160, // 154: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	281, // 155: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	281, // 156: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	283, // 155: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	283, // 156: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
 	161, // 157: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	281, // 158: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	283, // 158: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
 	177, // 159: hedgerow.v1.AwaitRunsRequest.schedules:type_name -> hedgerow.v1.AcquireRunRequest
-	281, // 160: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	283, // 160: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
 	181, // 161: hedgerow.v1.RenewRunsRequest.runs:type_name -> hedgerow.v1.RenewRunRequest
 	185, // 162: hedgerow.v1.RenewRunsResponse.renewals:type_name -> hedgerow.v1.RunRenewal
-	281, // 163: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
+	283, // 163: hedgerow.v1.RunRenewal.lease:type_name -> google.protobuf.Duration
 	161, // 164: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	189, // 165: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	281, // 166: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	283, // 166: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
 	191, // 167: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
 	192, // 168: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
 	192, // 169: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
@@ -20761,238 +21023,242 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	218, // 184: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
 	88,  // 185: hedgerow.v1.RenewClaimsRequest.locks:type_name -> hedgerow.v1.AcquireLockRequest
 	92,  // 186: hedgerow.v1.RenewClaimsRequest.permits:type_name -> hedgerow.v1.AcquireSemaphoreRequest
-	281, // 187: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
+	283, // 187: hedgerow.v1.RenewClaimsResponse.lease:type_name -> google.protobuf.Duration
 	219, // 188: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	254, // 189: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	256, // 189: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
 	221, // 190: hedgerow.v1.AttachRequest.state_handlers:type_name -> hedgerow.v1.StateHandlers
 	222, // 191: hedgerow.v1.StateHandlers.handlers:type_name -> hedgerow.v1.StateHandler
 	225, // 192: hedgerow.v1.StateHandler.named_alarms:type_name -> hedgerow.v1.NamedAlarmHandlers
 	224, // 193: hedgerow.v1.StateHandler.methods:type_name -> hedgerow.v1.MethodNames
 	223, // 194: hedgerow.v1.StateHandler.activities:type_name -> hedgerow.v1.ActivityHandler
 	226, // 195: hedgerow.v1.NamedAlarmHandlers.handlers:type_name -> hedgerow.v1.NamedAlarmHandler
-	281, // 196: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	283, // 196: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
 	231, // 197: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
 	232, // 198: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
 	229, // 199: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
-	277, // 200: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
+	279, // 200: hedgerow.v1.RenewAttachmentRequest.earlier_handlers:type_name -> hedgerow.v1.RenewAttachmentRequest.EarlierHandlersEntry
 	231, // 201: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	281, // 202: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	281, // 203: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	281, // 204: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	278, // 205: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	283, // 202: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	283, // 203: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	283, // 204: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	280, // 205: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
 	235, // 206: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
 	20,  // 207: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
 	2,   // 208: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	237, // 209: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
-	236, // 210: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
-	279, // 211: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
-	280, // 212: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
-	240, // 213: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
-	238, // 214: hedgerow.v1.StepInput.activity_end:type_name -> hedgerow.v1.ActivityEnd
-	239, // 215: hedgerow.v1.ActivityEnd.failure:type_name -> hedgerow.v1.ActivityFailure
-	241, // 216: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
-	244, // 217: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
-	243, // 218: hedgerow.v1.StepChange.started_activities:type_name -> hedgerow.v1.ActivityStart
-	245, // 219: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
-	248, // 220: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	246, // 221: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
-	242, // 222: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
-	242, // 223: hedgerow.v1.DeliveryResult.change_with_activities:type_name -> hedgerow.v1.StepChange
-	20,  // 224: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	271, // 225: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	246, // 226: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
-	255, // 227: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
-	260, // 228: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
-	260, // 229: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
-	258, // 230: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
-	259, // 231: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
-	263, // 232: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	280, // 233: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
-	263, // 234: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
-	269, // 235: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
-	3,   // 236: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	23,  // 237: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	26,  // 238: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	30,  // 239: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	32,  // 240: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	34,  // 241: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	39,  // 242: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	37,  // 243: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	42,  // 244: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	44,  // 245: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	46,  // 246: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	48,  // 247: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
-	50,  // 248: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	52,  // 249: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	55,  // 250: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	60,  // 251: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
-	63,  // 252: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
-	65,  // 253: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
-	67,  // 254: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
-	70,  // 255: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
-	21,  // 256: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	72,  // 257: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	74,  // 258: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	76,  // 259: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
-	79,  // 260: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
-	81,  // 261: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
-	86,  // 262: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
-	88,  // 263: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	90,  // 264: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	92,  // 265: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	94,  // 266: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	96,  // 267: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	98,  // 268: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	102, // 269: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	104, // 270: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	106, // 271: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	108, // 272: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	111, // 273: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
-	114, // 274: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
-	116, // 275: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
-	118, // 276: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
-	122, // 277: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
-	125, // 278: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
-	158, // 279: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	162, // 280: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	164, // 281: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	171, // 282: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	173, // 283: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	175, // 284: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	177, // 285: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	181, // 286: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	186, // 287: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	188, // 288: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	193, // 289: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	195, // 290: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	197, // 291: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	199, // 292: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
-	201, // 293: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
-	203, // 294: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
-	205, // 295: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
-	207, // 296: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
-	209, // 297: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	211, // 298: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	213, // 299: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	220, // 300: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	228, // 301: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	233, // 302: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	247, // 303: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	250, // 304: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	252, // 305: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	179, // 306: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
-	183, // 307: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
-	166, // 308: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
-	168, // 309: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
-	128, // 310: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
-	149, // 311: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
-	154, // 312: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
-	156, // 313: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
-	140, // 314: hedgerow.v1.ActorService.AcquireActivities:input_type -> hedgerow.v1.AcquireActivitiesRequest
-	144, // 315: hedgerow.v1.ActorService.FinishActivities:input_type -> hedgerow.v1.FinishActivitiesRequest
-	138, // 316: hedgerow.v1.ActorService.ChangeActivity:input_type -> hedgerow.v1.ChangeActivityRequest
-	131, // 317: hedgerow.v1.ActorService.CountActivities:input_type -> hedgerow.v1.CountActivitiesRequest
-	134, // 318: hedgerow.v1.ActorService.ListActivities:input_type -> hedgerow.v1.ListActivitiesRequest
-	136, // 319: hedgerow.v1.ActorService.RetryActivities:input_type -> hedgerow.v1.RetryActivitiesRequest
-	256, // 320: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
-	261, // 321: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
-	264, // 322: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
-	268, // 323: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
-	266, // 324: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
-	4,   // 325: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	25,  // 326: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	29,  // 327: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	31,  // 328: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	33,  // 329: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	35,  // 330: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	40,  // 331: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	38,  // 332: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	43,  // 333: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	45,  // 334: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	47,  // 335: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	49,  // 336: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
-	51,  // 337: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	54,  // 338: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	57,  // 339: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	62,  // 340: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
-	64,  // 341: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
-	66,  // 342: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
-	68,  // 343: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
-	71,  // 344: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
-	22,  // 345: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	73,  // 346: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	75,  // 347: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	78,  // 348: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
-	80,  // 349: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
-	82,  // 350: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
-	87,  // 351: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
-	89,  // 352: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	91,  // 353: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	93,  // 354: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	95,  // 355: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	97,  // 356: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	99,  // 357: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	103, // 358: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	105, // 359: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	107, // 360: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	109, // 361: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	112, // 362: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
-	115, // 363: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
-	117, // 364: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
-	119, // 365: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
-	123, // 366: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
-	126, // 367: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
-	159, // 368: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	163, // 369: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	165, // 370: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	172, // 371: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	174, // 372: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	176, // 373: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	178, // 374: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	182, // 375: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	187, // 376: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	190, // 377: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	194, // 378: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	196, // 379: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	198, // 380: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	200, // 381: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
-	202, // 382: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
-	204, // 383: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
-	206, // 384: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
-	208, // 385: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
-	210, // 386: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	212, // 387: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	214, // 388: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	227, // 389: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	230, // 390: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	234, // 391: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	249, // 392: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	251, // 393: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	253, // 394: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	180, // 395: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
-	184, // 396: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
-	167, // 397: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
-	169, // 398: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
-	129, // 399: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
-	150, // 400: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
-	155, // 401: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
-	157, // 402: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
-	142, // 403: hedgerow.v1.ActorService.AcquireActivities:output_type -> hedgerow.v1.AcquireActivitiesResponse
-	146, // 404: hedgerow.v1.ActorService.FinishActivities:output_type -> hedgerow.v1.FinishActivitiesResponse
-	139, // 405: hedgerow.v1.ActorService.ChangeActivity:output_type -> hedgerow.v1.ChangeActivityResponse
-	132, // 406: hedgerow.v1.ActorService.CountActivities:output_type -> hedgerow.v1.CountActivitiesResponse
-	135, // 407: hedgerow.v1.ActorService.ListActivities:output_type -> hedgerow.v1.ListActivitiesResponse
-	137, // 408: hedgerow.v1.ActorService.RetryActivities:output_type -> hedgerow.v1.RetryActivitiesResponse
-	257, // 409: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
-	262, // 410: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
-	265, // 411: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
-	270, // 412: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
-	267, // 413: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
-	325, // [325:414] is the sub-list for method output_type
-	236, // [236:325] is the sub-list for method input_type
-	236, // [236:236] is the sub-list for extension type_name
-	236, // [236:236] is the sub-list for extension extendee
-	0,   // [0:236] is the sub-list for field type_name
+	239, // 209: hedgerow.v1.Delivery.step:type_name -> hedgerow.v1.StepInput
+	238, // 210: hedgerow.v1.Delivery.stream:type_name -> hedgerow.v1.DeliveredStream
+	236, // 211: hedgerow.v1.Delivery.followers:type_name -> hedgerow.v1.ChainedCall
+	248, // 212: hedgerow.v1.ChainedResult.rejection:type_name -> hedgerow.v1.Rejection
+	244, // 213: hedgerow.v1.ChainedResult.change:type_name -> hedgerow.v1.StepChange
+	281, // 214: hedgerow.v1.DeliveredStream.metadata:type_name -> hedgerow.v1.DeliveredStream.MetadataEntry
+	282, // 215: hedgerow.v1.StepInput.alarm_time:type_name -> google.protobuf.Timestamp
+	242, // 216: hedgerow.v1.StepInput.named_alarms:type_name -> hedgerow.v1.NamedAlarmTimes
+	240, // 217: hedgerow.v1.StepInput.activity_end:type_name -> hedgerow.v1.ActivityEnd
+	241, // 218: hedgerow.v1.ActivityEnd.failure:type_name -> hedgerow.v1.ActivityFailure
+	243, // 219: hedgerow.v1.NamedAlarmTimes.times:type_name -> hedgerow.v1.NamedAlarmTime
+	246, // 220: hedgerow.v1.StepChange.named_alarms:type_name -> hedgerow.v1.NamedAlarmChanges
+	245, // 221: hedgerow.v1.StepChange.started_activities:type_name -> hedgerow.v1.ActivityStart
+	247, // 222: hedgerow.v1.NamedAlarmChanges.changes:type_name -> hedgerow.v1.NamedAlarmChange
+	250, // 223: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	248, // 224: hedgerow.v1.DeliveryResult.rejection:type_name -> hedgerow.v1.Rejection
+	244, // 225: hedgerow.v1.DeliveryResult.change:type_name -> hedgerow.v1.StepChange
+	244, // 226: hedgerow.v1.DeliveryResult.change_with_activities:type_name -> hedgerow.v1.StepChange
+	237, // 227: hedgerow.v1.DeliveryResult.chain:type_name -> hedgerow.v1.ChainedResult
+	20,  // 228: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	273, // 229: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	248, // 230: hedgerow.v1.ErrorDetail.rejection:type_name -> hedgerow.v1.Rejection
+	257, // 231: hedgerow.v1.ErrorDetail.facts:type_name -> hedgerow.v1.ErrorFacts
+	262, // 232: hedgerow.v1.CountQueuedCallsResponse.prefixes:type_name -> hedgerow.v1.QueuedCallCounts
+	262, // 233: hedgerow.v1.CountQueuedCallsResponse.unserved:type_name -> hedgerow.v1.QueuedCallCounts
+	260, // 234: hedgerow.v1.CountQueuedCallsResponse.setup:type_name -> hedgerow.v1.InboxSetupReport
+	261, // 235: hedgerow.v1.InboxSetupReport.problems:type_name -> hedgerow.v1.InboxProblem
+	265, // 236: hedgerow.v1.ListQueuedCallsResponse.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	282, // 237: hedgerow.v1.QueuedCallStatus.queued:type_name -> google.protobuf.Timestamp
+	265, // 238: hedgerow.v1.ImportQueuedCallsRequest.calls:type_name -> hedgerow.v1.QueuedCallStatus
+	271, // 239: hedgerow.v1.DiscardQueuedCallsRequest.chosen:type_name -> hedgerow.v1.QueuedCallIds
+	3,   // 240: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	23,  // 241: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	26,  // 242: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	30,  // 243: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	32,  // 244: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	34,  // 245: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	39,  // 246: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	37,  // 247: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	42,  // 248: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	44,  // 249: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	46,  // 250: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	48,  // 251: hedgerow.v1.HedgerowService.SendToOwnerOnce:input_type -> hedgerow.v1.SendToOwnerOnceRequest
+	50,  // 252: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	52,  // 253: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	55,  // 254: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	60,  // 255: hedgerow.v1.HedgerowService.OpenStream:input_type -> hedgerow.v1.OpenStreamRequest
+	63,  // 256: hedgerow.v1.HedgerowService.WriteStream:input_type -> hedgerow.v1.WriteStreamRequest
+	65,  // 257: hedgerow.v1.HedgerowService.ReadStream:input_type -> hedgerow.v1.ReadStreamRequest
+	67,  // 258: hedgerow.v1.HedgerowService.AwaitStreams:input_type -> hedgerow.v1.AwaitStreamsRequest
+	70,  // 259: hedgerow.v1.HedgerowService.CloseStream:input_type -> hedgerow.v1.CloseStreamRequest
+	21,  // 260: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	72,  // 261: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	74,  // 262: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	76,  // 263: hedgerow.v1.HedgerowService.Publish:input_type -> hedgerow.v1.PublishRequest
+	79,  // 264: hedgerow.v1.HedgerowService.Subscribe:input_type -> hedgerow.v1.SubscribeRequest
+	81,  // 265: hedgerow.v1.HedgerowService.WatchFeed:input_type -> hedgerow.v1.WatchFeedRequest
+	86,  // 266: hedgerow.v1.HedgerowService.ChangeFeed:input_type -> hedgerow.v1.ChangeFeedRequest
+	88,  // 267: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	90,  // 268: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	92,  // 269: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	94,  // 270: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	96,  // 271: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	98,  // 272: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	102, // 273: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	104, // 274: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	106, // 275: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	108, // 276: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	111, // 277: hedgerow.v1.HedgerowService.StatePrefixes:input_type -> hedgerow.v1.StatePrefixesRequest
+	114, // 278: hedgerow.v1.HedgerowService.AddStatePrefix:input_type -> hedgerow.v1.AddStatePrefixRequest
+	116, // 279: hedgerow.v1.HedgerowService.RemoveStatePrefix:input_type -> hedgerow.v1.RemoveStatePrefixRequest
+	118, // 280: hedgerow.v1.HedgerowService.AlarmCounts:input_type -> hedgerow.v1.AlarmCountsRequest
+	122, // 281: hedgerow.v1.HedgerowService.Alarms:input_type -> hedgerow.v1.AlarmsRequest
+	125, // 282: hedgerow.v1.HedgerowService.RetryAlarms:input_type -> hedgerow.v1.RetryAlarmsRequest
+	158, // 283: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	162, // 284: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	164, // 285: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	171, // 286: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	173, // 287: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	175, // 288: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	177, // 289: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	181, // 290: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	186, // 291: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	188, // 292: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	193, // 293: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	195, // 294: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	197, // 295: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	199, // 296: hedgerow.v1.HedgerowService.SpillOpen:input_type -> hedgerow.v1.SpillOpenRequest
+	201, // 297: hedgerow.v1.HedgerowService.SpillFind:input_type -> hedgerow.v1.SpillFindRequest
+	203, // 298: hedgerow.v1.HedgerowService.SpillAppend:input_type -> hedgerow.v1.SpillAppendRequest
+	205, // 299: hedgerow.v1.HedgerowService.SpillFetch:input_type -> hedgerow.v1.SpillFetchRequest
+	207, // 300: hedgerow.v1.HedgerowService.SpillFree:input_type -> hedgerow.v1.SpillFreeRequest
+	209, // 301: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	211, // 302: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	213, // 303: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	220, // 304: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	228, // 305: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	233, // 306: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	249, // 307: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	252, // 308: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	254, // 309: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	179, // 310: hedgerow.v1.RunService.AwaitRuns:input_type -> hedgerow.v1.AwaitRunsRequest
+	183, // 311: hedgerow.v1.RunService.RenewRuns:input_type -> hedgerow.v1.RenewRunsRequest
+	166, // 312: hedgerow.v1.ScheduleService.RepeatRun:input_type -> hedgerow.v1.RepeatRunRequest
+	168, // 313: hedgerow.v1.ScheduleService.SharedSchedules:input_type -> hedgerow.v1.SharedSchedulesRequest
+	128, // 314: hedgerow.v1.ActorService.GetActor:input_type -> hedgerow.v1.GetActorRequest
+	149, // 315: hedgerow.v1.ActorService.ListRunningSteps:input_type -> hedgerow.v1.ListRunningStepsRequest
+	154, // 316: hedgerow.v1.ActorService.ChangeAlarm:input_type -> hedgerow.v1.ChangeAlarmRequest
+	156, // 317: hedgerow.v1.ActorService.EraseActor:input_type -> hedgerow.v1.EraseActorRequest
+	140, // 318: hedgerow.v1.ActorService.AcquireActivities:input_type -> hedgerow.v1.AcquireActivitiesRequest
+	144, // 319: hedgerow.v1.ActorService.FinishActivities:input_type -> hedgerow.v1.FinishActivitiesRequest
+	138, // 320: hedgerow.v1.ActorService.ChangeActivity:input_type -> hedgerow.v1.ChangeActivityRequest
+	131, // 321: hedgerow.v1.ActorService.CountActivities:input_type -> hedgerow.v1.CountActivitiesRequest
+	134, // 322: hedgerow.v1.ActorService.ListActivities:input_type -> hedgerow.v1.ListActivitiesRequest
+	136, // 323: hedgerow.v1.ActorService.RetryActivities:input_type -> hedgerow.v1.RetryActivitiesRequest
+	258, // 324: hedgerow.v1.InboxService.CountQueuedCalls:input_type -> hedgerow.v1.CountQueuedCallsRequest
+	263, // 325: hedgerow.v1.InboxService.ListQueuedCalls:input_type -> hedgerow.v1.ListQueuedCallsRequest
+	266, // 326: hedgerow.v1.InboxService.RetryQueuedCalls:input_type -> hedgerow.v1.RetryQueuedCallsRequest
+	270, // 327: hedgerow.v1.InboxService.DiscardQueuedCalls:input_type -> hedgerow.v1.DiscardQueuedCallsRequest
+	268, // 328: hedgerow.v1.InboxService.ImportQueuedCalls:input_type -> hedgerow.v1.ImportQueuedCallsRequest
+	4,   // 329: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	25,  // 330: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	29,  // 331: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	31,  // 332: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	33,  // 333: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	35,  // 334: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	40,  // 335: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	38,  // 336: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	43,  // 337: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	45,  // 338: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	47,  // 339: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	49,  // 340: hedgerow.v1.HedgerowService.SendToOwnerOnce:output_type -> hedgerow.v1.SendToOwnerOnceResponse
+	51,  // 341: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	54,  // 342: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	57,  // 343: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	62,  // 344: hedgerow.v1.HedgerowService.OpenStream:output_type -> hedgerow.v1.OpenStreamResponse
+	64,  // 345: hedgerow.v1.HedgerowService.WriteStream:output_type -> hedgerow.v1.WriteStreamResponse
+	66,  // 346: hedgerow.v1.HedgerowService.ReadStream:output_type -> hedgerow.v1.ReadStreamResponse
+	68,  // 347: hedgerow.v1.HedgerowService.AwaitStreams:output_type -> hedgerow.v1.AwaitStreamsResponse
+	71,  // 348: hedgerow.v1.HedgerowService.CloseStream:output_type -> hedgerow.v1.CloseStreamResponse
+	22,  // 349: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	73,  // 350: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	75,  // 351: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	78,  // 352: hedgerow.v1.HedgerowService.Publish:output_type -> hedgerow.v1.PublishResponse
+	80,  // 353: hedgerow.v1.HedgerowService.Subscribe:output_type -> hedgerow.v1.SubscribeResponse
+	82,  // 354: hedgerow.v1.HedgerowService.WatchFeed:output_type -> hedgerow.v1.WatchFeedResponse
+	87,  // 355: hedgerow.v1.HedgerowService.ChangeFeed:output_type -> hedgerow.v1.ChangeFeedResponse
+	89,  // 356: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	91,  // 357: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	93,  // 358: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	95,  // 359: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	97,  // 360: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	99,  // 361: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	103, // 362: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	105, // 363: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	107, // 364: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	109, // 365: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	112, // 366: hedgerow.v1.HedgerowService.StatePrefixes:output_type -> hedgerow.v1.StatePrefixesResponse
+	115, // 367: hedgerow.v1.HedgerowService.AddStatePrefix:output_type -> hedgerow.v1.AddStatePrefixResponse
+	117, // 368: hedgerow.v1.HedgerowService.RemoveStatePrefix:output_type -> hedgerow.v1.RemoveStatePrefixResponse
+	119, // 369: hedgerow.v1.HedgerowService.AlarmCounts:output_type -> hedgerow.v1.AlarmCountsResponse
+	123, // 370: hedgerow.v1.HedgerowService.Alarms:output_type -> hedgerow.v1.AlarmsResponse
+	126, // 371: hedgerow.v1.HedgerowService.RetryAlarms:output_type -> hedgerow.v1.RetryAlarmsResponse
+	159, // 372: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	163, // 373: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	165, // 374: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	172, // 375: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	174, // 376: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	176, // 377: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	178, // 378: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	182, // 379: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	187, // 380: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	190, // 381: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	194, // 382: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	196, // 383: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	198, // 384: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	200, // 385: hedgerow.v1.HedgerowService.SpillOpen:output_type -> hedgerow.v1.SpillOpenResponse
+	202, // 386: hedgerow.v1.HedgerowService.SpillFind:output_type -> hedgerow.v1.SpillFindResponse
+	204, // 387: hedgerow.v1.HedgerowService.SpillAppend:output_type -> hedgerow.v1.SpillAppendResponse
+	206, // 388: hedgerow.v1.HedgerowService.SpillFetch:output_type -> hedgerow.v1.SpillFetchResponse
+	208, // 389: hedgerow.v1.HedgerowService.SpillFree:output_type -> hedgerow.v1.SpillFreeResponse
+	210, // 390: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	212, // 391: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	214, // 392: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	227, // 393: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	230, // 394: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	234, // 395: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	251, // 396: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	253, // 397: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	255, // 398: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	180, // 399: hedgerow.v1.RunService.AwaitRuns:output_type -> hedgerow.v1.AwaitRunsResponse
+	184, // 400: hedgerow.v1.RunService.RenewRuns:output_type -> hedgerow.v1.RenewRunsResponse
+	167, // 401: hedgerow.v1.ScheduleService.RepeatRun:output_type -> hedgerow.v1.RepeatRunResponse
+	169, // 402: hedgerow.v1.ScheduleService.SharedSchedules:output_type -> hedgerow.v1.SharedSchedulesResponse
+	129, // 403: hedgerow.v1.ActorService.GetActor:output_type -> hedgerow.v1.GetActorResponse
+	150, // 404: hedgerow.v1.ActorService.ListRunningSteps:output_type -> hedgerow.v1.ListRunningStepsResponse
+	155, // 405: hedgerow.v1.ActorService.ChangeAlarm:output_type -> hedgerow.v1.ChangeAlarmResponse
+	157, // 406: hedgerow.v1.ActorService.EraseActor:output_type -> hedgerow.v1.EraseActorResponse
+	142, // 407: hedgerow.v1.ActorService.AcquireActivities:output_type -> hedgerow.v1.AcquireActivitiesResponse
+	146, // 408: hedgerow.v1.ActorService.FinishActivities:output_type -> hedgerow.v1.FinishActivitiesResponse
+	139, // 409: hedgerow.v1.ActorService.ChangeActivity:output_type -> hedgerow.v1.ChangeActivityResponse
+	132, // 410: hedgerow.v1.ActorService.CountActivities:output_type -> hedgerow.v1.CountActivitiesResponse
+	135, // 411: hedgerow.v1.ActorService.ListActivities:output_type -> hedgerow.v1.ListActivitiesResponse
+	137, // 412: hedgerow.v1.ActorService.RetryActivities:output_type -> hedgerow.v1.RetryActivitiesResponse
+	259, // 413: hedgerow.v1.InboxService.CountQueuedCalls:output_type -> hedgerow.v1.CountQueuedCallsResponse
+	264, // 414: hedgerow.v1.InboxService.ListQueuedCalls:output_type -> hedgerow.v1.ListQueuedCallsResponse
+	267, // 415: hedgerow.v1.InboxService.RetryQueuedCalls:output_type -> hedgerow.v1.RetryQueuedCallsResponse
+	272, // 416: hedgerow.v1.InboxService.DiscardQueuedCalls:output_type -> hedgerow.v1.DiscardQueuedCallsResponse
+	269, // 417: hedgerow.v1.InboxService.ImportQueuedCalls:output_type -> hedgerow.v1.ImportQueuedCallsResponse
+	329, // [329:418] is the sub-list for method output_type
+	240, // [240:329] is the sub-list for method input_type
+	240, // [240:240] is the sub-list for extension type_name
+	240, // [240:240] is the sub-list for extension extendee
+	0,   // [0:240] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -21092,6 +21358,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[188].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[189].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[202].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[214].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[215].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
@@ -21104,30 +21371,34 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[227].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[229].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[232].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[234].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[235].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[234].OneofWrappers = []any{
+		(*ChainedResult_Reply)(nil),
+		(*ChainedResult_Failure)(nil),
+	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[236].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[237].OneofWrappers = []any{
 		(*ActivityEnd_Result)(nil),
 		(*ActivityEnd_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[239].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[242].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[245].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[241].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[244].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[247].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[251].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[253].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[254].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[261].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[265].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[255].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[256].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[263].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[267].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   277,
+			NumMessages:   279,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

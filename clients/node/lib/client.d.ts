@@ -8968,6 +8968,13 @@ type BatchedCall = Message<"hedgerow.v1.BatchedCall"> & {
      * @generated from field: string tracestate = 5;
      */
     tracestate: string;
+    /**
+     * A random id of at most 64 characters. CancelWait with it cancels this call, as an abort would cancel a request of
+     * its own. Only for SendToOwner and SendToOwnerOnce, since 0.12.0.
+     *
+     * @generated from field: optional string wait_id = 6;
+     */
+    waitId?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.BatchedCall.
@@ -11592,6 +11599,8 @@ declare const HedgerowService: GenService<{
      * lose a grant that is on its way. Safe to repeat.
      *
      * `canceled` comes later if the node must first release a grant itself.
+     *
+     * It also cancels the call in a batch that has this `wait_id`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.CancelWait
      */

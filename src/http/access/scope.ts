@@ -95,6 +95,8 @@ export class Scope {
   readonly hasNames: boolean;
   /** Whether the scope may write any name. */
   readonly mayWrite: boolean;
+  /** Whether the scope may call any actor. */
+  readonly mayCall: boolean;
   /** The name, and the prefixes under which the scope may write all names. */
   readonly writes: { readonly name: string; readonly prefixes: string[] };
   /** The prefixes and the single names that the scope may read. */
@@ -114,6 +116,7 @@ export class Scope {
     this.mayReadMetrics = entries.length < listed.length;
     this.hasNames = entries.length > 0;
     this.mayWrite = entries.some(({ right }) => right === "write");
+    this.mayCall = this.mayWrite || entries.some(({ right }) => right === "call");
     const written = entries.filter(({ right, isPrefix }) => right === "write" && isPrefix);
     this.writes = { name, prefixes: written.map(({ text }) => text) };
     const read = entries.filter(({ right }) => includes(right, "read"));

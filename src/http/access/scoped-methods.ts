@@ -116,7 +116,7 @@ export const SCOPED_METHODS: {
   acquireSemaphore: { name: writes },
   releaseSemaphore: { name: writes },
   cancelWait: {
-    waitId: (scope) => (scope.mayWrite ? null : closedError(scope, pathOf(methods.cancelWait))),
+    waitId: (scope) => (scope.mayCall ? null : closedError(scope, pathOf(methods.cancelWait))),
   },
   claims: {
     name: (scope, name) =>

@@ -49,7 +49,7 @@ import {
 } from "../access/client-address.ts";
 import { RevocableCalls } from "../access/revocable-calls.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
-import { batchKinds, batchResults } from "../batch/batch-methods.ts";
+import { batchKinds, batchResults, LONG_METHODS } from "../batch/batch-methods.ts";
 import { activityAdminRoutes } from "./activity-admin.ts";
 import { activityWorkerRoutes } from "./activity-workers.ts";
 import { actorRoutes } from "./actors.ts";
@@ -243,8 +243,11 @@ export function createClientApi(
       handle: (request, call) => getSmallVersion(node, request as GetRequest, call),
     }),
     ...batchedClaimRoutes(node.address, parts),
+    ...routes.filter(({ method }) => LONG_METHODS.includes(method)),
   ];
-  const batchOptions = { clock, logger: parts.logger, timeoutMs: defaultTimeoutMs };
+  const meterOf = callMeters(memory, clock);
+  const { logger, waits } = parts;
+  const batchOptions = { clock, logger, timeoutMs: defaultTimeoutMs, meterOf, waits };
   const batches = batchKinds(
     batched,
     renewClaimsHandler(parts),
@@ -274,7 +277,7 @@ export function createClientApi(
     timeoutMs: defaultTimeoutMs,
     calls,
     unsent,
-    meterOf: callMeters(memory, clock),
+    meterOf,
     dismissal,
     stop() {
       streamCalls.stop();

@@ -1,4 +1,4 @@
-import type { DescMethod } from "@bufbuild/protobuf";
+import type { DescMethod, DescMethodUnary } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
 import { Deadlines } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
@@ -7,6 +7,7 @@ import type { BatchSizes } from "../../node/metrics/batch-sizes.ts";
 import { RENEW_CLAIMS } from "../../rpc/client-services.ts";
 import { decodeFast, encodeFast, type MessageFields } from "../../rpc/plain-codec.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
+import { pathOf } from "../../rpc/server.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
 import type { RevocableCalls } from "../access/revocable-calls.ts";
 import { requestRefusal } from "../access/scoped-methods.ts";
@@ -21,13 +22,19 @@ import {
 
 const { method: methods } = HedgerowService;
 
+/** The calls of actors. Each lasts as long as its handler, and its reply may be large. */
+export const LONG_METHODS: readonly DescMethodUnary[] = [
+  methods.sendToOwner,
+  methods.sendToOwnerOnce,
+];
+
 /** The batch methods, and the methods that each carries. `access.ts` must require the same permission for them. */
 export const BATCH_METHODS = [
   { name: "reads", method: methods.batchReads, carries: [methods.get] },
   {
     name: "writes",
     method: methods.batchWrites,
-    carries: [methods.put, methods.transact, methods.delete, methods.purge],
+    carries: [methods.put, methods.transact, methods.delete, methods.purge, ...LONG_METHODS],
   },
   {
     name: "claims",
@@ -41,7 +48,7 @@ export const BATCH_METHODS = [
   },
 ] as const;
 
-/** Whether the method carries calls. Its stream is short, and has the limits of a unary call. */
+/** Whether the method carries calls. Its stream has the limits of a unary call. */
 export function isBatchMethod(given: DescMethod): boolean {
   return BATCH_METHODS.some(({ method }) => method === given);
 }
@@ -54,7 +61,7 @@ export function batchKinds(
   routes: readonly PeerRoute[],
   renewClaims: CarriedMethod["handle"],
   sizes: BatchSizes,
-  options: Pick<BatchKind, "clock" | "logger" | "timeoutMs">,
+  options: Pick<BatchKind, "clock" | "logger" | "timeoutMs" | "meterOf" | "waits">,
   revocable: RevocableCalls | null = null,
 ): ReadonlyMap<DescMethod, BatchKind> {
   const deadlines = new Deadlines(options.clock);
@@ -64,7 +71,8 @@ export function batchKinds(
       const refusal = scope && requestRefusal(scope, method, request);
       return refusal === null ? route.handle(request, call) : Promise.reject(refusal);
     };
-    return [method.name, { handle, ...codingOf(method) }];
+    const longPath = LONG_METHODS.some((each) => each === method) ? pathOf(method) : undefined;
+    return [method.name, { handle, longPath, ...codingOf(method) }];
   };
   return new Map(
     BATCH_METHODS.map(({ name, method, carries }) => {
@@ -108,6 +116,6 @@ export async function* batchResults(
   const reply = replyReservationOf(context);
   const batch = new CallBatch(kind, { calls, timeoutMs: context.timeoutMs(), reply, headers });
   // The context's signal would also cancel the calls when the node stops. `openCall` creates all contexts.
-  (context as CallContext).onEnd = () => batch.cancel();
+  (context as CallContext).onEnd = () => batch.end();
   while (!batch.isDone) yield { results: await batch.next() };
 }

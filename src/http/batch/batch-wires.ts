@@ -19,6 +19,7 @@ const REQUEST = (2 << 3) | 2;
 const TIMEOUT_MS = (3 << 3) | 0;
 const TRACEPARENT = (4 << 3) | 2;
 const TRACESTATE = (5 << 3) | 2;
+const WAIT_ID = (6 << 3) | 2;
 const INDEX = (1 << 3) | 0;
 const RESPONSE = (2 << 3) | 2;
 const ERROR = (3 << 3) | 2;
@@ -45,6 +46,7 @@ function readCall(reader: FieldReader, end: number): CallInBatch | null {
   let timeoutMs = 0;
   let traceparent = "";
   let tracestate = "";
+  let waitId: string | undefined;
   while (reader.at < end) {
     const tag = reader.number();
     if (tag === METHOD) method = reader.text();
@@ -52,10 +54,12 @@ function readCall(reader: FieldReader, end: number): CallInBatch | null {
     else if (tag === TIMEOUT_MS) timeoutMs = reader.number();
     else if (tag === TRACEPARENT) traceparent = reader.text();
     else if (tag === TRACESTATE) tracestate = reader.text();
+    else if (tag === WAIT_ID) waitId = reader.text();
     else return null;
   }
   if (!reader.hasReached(end)) return null;
-  return { method, request, timeoutMs, traceparent, tracestate };
+  const call = { method, request, timeoutMs, traceparent, tracestate };
+  return waitId === undefined ? call : { ...call, waitId };
 }
 
 /** Writes the response of a batch method. */

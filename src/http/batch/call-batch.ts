@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Deadlines, Expiring } from "../../concurrency/deadlines.ts";
 import { deadlineError, ERROR_CODES, HedgerowError } from "../../errors.ts";
 import type { BatchedCall, BatchedResultSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ClientParts } from "../../node/client-parts.ts";
 import type { Histogram } from "../../observe/call-counts.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { traceHeaders, withRemoteParent } from "../../observe/trace-context.ts";
@@ -12,6 +13,7 @@ import { LATE_MS } from "../../rpc/server.ts";
 import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { Scope } from "../access/scope.ts";
+import type { CallMeter, CallMeters } from "../memory/call-meters.ts";
 
 /** Maximum calls of a batch. All start in one tick of the event loop, and a follower forwards as many in one request. */
 export const MAX_BATCH_CALLS = 256;
@@ -34,6 +36,11 @@ export interface CarriedMethod {
   readonly handle: (request: unknown, call: ServedCall, scope: Scope | null) => Promise<unknown>;
   /** Whether the call does the work of a whole batch. It then gets `send_alone` unless it is the first. Default: false. */
   readonly mustBeFirst?: boolean;
+  /**
+   * The path of a method whose calls may last long, and have large replies. Such a call counts its own memory as a request
+   * of that path would, and `CancelWait` can cancel it. Absent: the batch counts the memory.
+   */
+  readonly longPath?: string | undefined;
   /** Throws `invalid_argument` if the bytes are not such a request. */
   readonly decodeRequest: (bytes: Uint8Array) => unknown;
   /** Throws if a value does not fit its field. */
@@ -52,6 +59,10 @@ export interface BatchKind {
   readonly timeoutMs: number;
   /** Returns the token's scope, or null. Throws if the token has lost its permission. Absent without tokens. */
   readonly checkAccess?: ((headers: Headers | undefined) => Scope | null) | undefined;
+  /** Counts the requests of long calls. Absent: no limit. */
+  readonly meterOf?: CallMeters | undefined;
+  /** Cancels long calls by their `wait_id`. Absent: the id is ignored. */
+  readonly waits?: Pick<ClientParts["waits"], "run"> | undefined;
   readonly deadlines: Deadlines;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -70,12 +81,14 @@ interface BatchRequest {
 const SEND_ALONE: Outcome = { case: "sendAlone", value: true };
 
 /**
- * Runs the calls of one request concurrently, and collects their results. Only the caller's leaving cancels them. No
+ * Runs the calls of one request concurrently, and collects their results. The caller's leaving cancels them. No
  * error of a call reaches the request, since the client would take it for an error of all calls.
  */
 export class CallBatch {
   /** The longest timeout of a call, in milliseconds. */
   readonly timeoutMs: number = 0;
+  /** Whether each call counts its own request, so the batch's request need not count any more. */
+  readonly hasOnlyLongCalls: boolean = true;
   readonly #canceled = new AbortController();
   readonly #reply: ReplyReservation | undefined;
   /** The names that the calls may use; null: all. */
@@ -84,6 +97,10 @@ export class CallBatch {
   #running: number;
   /** Results that `next` has not returned yet. */
   #ready: ResultInBatch[] = [];
+  /** The long calls' replies that count as unread, by the call's index. Those that `next` has returned are in `#sent`. */
+  readonly #unsent = new Map<number, ReplyReservation>();
+  #sent: ReplyReservation[] = [];
+  #hasEnded = false;
   /** Bytes of all results so far. */
   #bytes = 0;
   /** Continues `next`; null unless that waits. */
@@ -107,8 +124,11 @@ export class CallBatch {
       this.timeoutMs = Math.max(this.timeoutMs, timeoutMs);
       // Counts from the call's own start, as its handler does. A permit granted after the expiry would have no holder.
       const call = new RunningCall(this, index, given.method, kind.clock.now(), timeoutMs, signal);
+      const longPath = kind.carried.get(given.method)?.longPath;
+      if (longPath === undefined) this.hasOnlyLongCalls = false;
+      else call.countAlone(headers, reply?.createSibling(), kind.meterOf?.(longPath));
       const trace = traceHeaders(given.traceparent, given.tracestate);
-      void withRemoteParent(trace, () => this.#run(call, given.request));
+      void withRemoteParent(trace, () => this.#start(call, given));
     }
   }
 
@@ -123,10 +143,10 @@ export class CallBatch {
    * The node limits the memory of responses that clients have not read. So each message counts as unread from its return
    * until the next call of `next`. Batches below SMALL_BYTES (64 KiB) are not counted, since most are that small and
    * counting takes time. Throws `outcome_unknown` if the unread bytes exceed twice the node's limit: the calls have run,
-   * but their results are dropped.
+   * but their results are dropped. A long call's reply counts from the call's end, and is dropped alone.
    */
   async next(): Promise<ResultInBatch[]> {
-    if (this.#bytes >= SMALL_BYTES) this.#reply?.markRead(); // the connection has taken the previous results
+    if (this.#bytes >= SMALL_BYTES) this.#markRead(); // the connection has taken the previous results
     if (this.#running > 0) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -137,8 +157,17 @@ export class CallBatch {
     return this.#bytes < SMALL_BYTES ? this.#ready.splice(0) : this.#takeMessage();
   }
 
-  /** Cancels the running calls, since the caller has left. */
-  cancel(): void {
+  /** Reports that the client has read these bytes of the last message, which is not over yet. */
+  countRead(bytes: number): void {
+    const [reply] = this.#sent;
+    if (reply !== undefined) reply.connection.readBytes += bytes;
+  }
+
+  /** Cancels the running calls, and releases the long calls' replies. Call it when the response is sent, or its caller has left. */
+  end(): void {
+    this.#hasEnded = true;
+    for (const reply of [...this.#sent.splice(0), ...this.#unsent.values()]) reply.release();
+    this.#unsent.clear();
     if (this.#running > 0) this.#canceled.abort(new HedgerowError("canceled", "the caller left"));
   }
 
@@ -154,35 +183,91 @@ export class CallBatch {
     this.#end(call, { case: "error", value }, error.code);
   }
 
+  #markRead(): void {
+    this.#reply?.markRead();
+    for (const reply of this.#sent.splice(0)) {
+      reply.markRead();
+      reply.release();
+    }
+  }
+
   /** Takes the ready results that fill one message, and counts their bytes as unread, in place of what `#fits` has reserved. */
   #takeMessage(): ResultInBatch[] {
     let count = 0;
     let bytes = 0;
-    for (const { outcome } of this.#ready) {
-      if (bytes > MAX_RESULT_BYTES) break;
-      bytes += bytesOf(outcome);
+    let uncounted = 0;
+    for (const { index, outcome } of this.#ready) {
+      const size = bytesOf(outcome);
+      // A large reply gets its own message, since it may be near the client's limit.
+      if (bytes > MAX_RESULT_BYTES || (count > 0 && size > MAX_RESULT_BYTES)) break;
+      bytes += size;
       count++;
+      const reply = this.#unsent.get(index);
+      if (reply === undefined) uncounted += size;
+      else this.#sent.push(reply);
+      this.#unsent.delete(index);
     }
-    this.#reply?.settle(bytes);
+    // Without bytes to read, the client would seem stalled until the slowest call ends.
+    if (uncounted > 0) this.#reply?.settle(uncounted);
     return this.#ready.splice(0, count);
   }
 
-  /** Runs a call until it has a result. Never rejects. */
-  async #run(call: RunningCall, request: Uint8Array): Promise<void> {
+  /** Never throws. Not async, since a suspended function would keep the batch's request in memory. */
+  #start(call: RunningCall, { request, waitId }: CallInBatch): void {
     const carried = this.kind.carried.get(call.method);
     if (carried === undefined || (carried.mustBeFirst && call.index > 0))
       return this.#end(call, SEND_ALONE, "send_alone");
-    const { handle, decodeRequest, encodeResponse } = carried;
     this.kind.deadlines.add(call);
     try {
-      const response = await handle(decodeRequest(request), call, this.#scope);
-      if (call.isOver) return;
-      const value = response === null ? null : encodeResponse(response);
-      if (value === null || !this.#fits(value.length)) this.#end(call, SEND_ALONE, "send_alone");
-      else this.#end(call, { case: "response", value }, "ok");
+      void this.#finish(carried, call, this.#handle(carried, call, request, waitId));
     } catch (error) {
       this.fail(call, error);
     }
+  }
+
+  /** Ends a call with its handler's outcome. Never rejects. */
+  async #finish(
+    { encodeResponse }: CarriedMethod,
+    call: RunningCall,
+    handled: Promise<unknown>,
+  ): Promise<void> {
+    try {
+      const response = await handled;
+      if (call.isOver) return;
+      const value = response === null ? null : encodeResponse(response);
+      if (value === null || !this.#fits(value.length)) this.#end(call, SEND_ALONE, "send_alone");
+      else this.#respond(call, value);
+    } catch (error) {
+      this.fail(call, error);
+    }
+  }
+
+  #handle(
+    { handle, decodeRequest, longPath }: CarriedMethod,
+    call: RunningCall,
+    bytes: Uint8Array,
+    waitId = "",
+  ): Promise<unknown> {
+    if (longPath === undefined) return handle(decodeRequest(bytes), call, this.#scope);
+    call.meter?.countBody(bytes.length);
+    // Decodes a copy, or one slow call would keep the requests of its whole batch in memory.
+    const request = decodeRequest(new Uint8Array(bytes));
+    const { waits } = this.kind;
+    if (waitId === "" || waits === undefined) return handle(request, call, this.#scope);
+    return waits.run(waitId, call, ({ signal = call.signal }) => {
+      call.signal = signal;
+      return handle(request, call, this.#scope);
+    });
+  }
+
+  /** Throws `outcome_unknown` if a long call's reply must be dropped. */
+  #respond(call: RunningCall, value: Uint8Array): void {
+    const { reply, index } = call;
+    if (reply !== undefined && !this.#hasEnded && this.#bytes + value.length >= SMALL_BYTES) {
+      reply.settle(value.length);
+      this.#unsent.set(index, reply);
+    }
+    this.#end(call, { case: "response", value }, "ok");
   }
 
   /** Whether a response may be sent. Reserves its memory once the batch is no longer small. */
@@ -197,6 +282,8 @@ export class CallBatch {
     const { clock, deadlines, logger, carried } = this.kind;
     call.isOver = true;
     deadlines.delete(call);
+    call.meter?.release();
+    if (!this.#unsent.has(call.index)) call.reply?.release();
     // Logs no name that the caller made up, and no message, since it contains users' values.
     const method = carried.has(call.method) ? call.method : "";
     logger.debug("batched call", { method, code, ms: Math.round(clock.now() - call.startedAt) });
@@ -219,6 +306,10 @@ export class CallBatch {
 class RunningCall implements ServedCall, Expiring {
   readonly deadline: number;
   isOver = false;
+  /** Only a long call has these three. */
+  headers: Headers | undefined;
+  reply: ReplyReservation | undefined;
+  meter: CallMeter | undefined;
 
   /** `signal`: the signal of the batch. */
   constructor(
@@ -231,6 +322,13 @@ class RunningCall implements ServedCall, Expiring {
   ) {
     // A little after the timeout, so the handler can report its own, more exact error.
     this.deadline = startedAt + timeoutMs + LATE_MS;
+  }
+
+  /** Gives a long call the parts that a request of its own would have. */
+  countAlone(headers?: Headers, reply?: ReplyReservation, meter?: CallMeter): void {
+    this.headers = headers;
+    this.reply = reply;
+    this.meter = meter;
   }
 
   /** Replaces the signal by an aborted one. A handler reads it after a grant, and releases a grant that is late. */

@@ -17,7 +17,7 @@ import {
   stoppedError,
   type WireHandler,
 } from "../../rpc/server.ts";
-import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
+import { PIECE_BYTES, type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
 import { readBytes } from "../body.ts";
 import { DirectResponse } from "../connect/direct-response.ts";
 import { endOf } from "../connect/handlers.ts";
@@ -87,6 +87,7 @@ async function serve(
     return refuse(request, handlerError(error, method.name, kind.logger));
   }
   if (batch.timeoutMs > LONG_CALL_MS) server.timeout(request, 0); // Bun would end the quiet request
+  if (batch.hasOnlyLongCalls) meter?.release();
   const release = (): void => {
     reply.release();
     meter?.release();
@@ -112,25 +113,32 @@ async function respond(
   left: AbortSignal,
   errorOf: ErrorOf,
 ): Promise<Response> {
-  const onLeft = () => {
-    batch.cancel();
+  const end = () => {
+    batch.end();
     release();
   };
-  left.addEventListener("abort", onLeft);
+  left.addEventListener("abort", end);
   const first = await nextChunk(batch, errorOf);
   if (first.isLast && first.bytes.length < SMALL_BYTES) {
-    release();
+    end();
     return new Response(first.bytes as Uint8Array<ArrayBuffer>, WHOLE);
   }
-  const direct = new DirectResponse(onLeft);
+  const direct = new DirectResponse(end);
+  // In pieces, so a client that reads a large reply slowly does not count as stalled.
+  const write = async (bytes: Uint8Array): Promise<void> => {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      if (at > 0) batch.countRead(PIECE_BYTES);
+      await direct.write(bytes.subarray(at, at + PIECE_BYTES));
+    }
+  };
   void direct.opened.then(async () => {
     let chunk = first;
-    await direct.write(chunk.bytes);
+    await write(chunk.bytes);
     while (!chunk.isLast) {
       chunk = await nextChunk(batch, errorOf);
-      await direct.write(chunk.bytes);
+      await write(chunk.bytes);
     }
-    release();
+    end();
     direct.close();
   });
   return new Response(direct.body, STREAMED);
@@ -143,7 +151,7 @@ async function nextChunk(batch: CallBatch, errorOf: ErrorOf): Promise<Chunk> {
     return { bytes: messageOf(results, batch.isDone), isLast: batch.isDone };
   } catch (thrown) {
     const error = errorOf(thrown);
-    batch.cancel();
+    batch.end();
     return { bytes: endOf("connect", new Headers(), error), isLast: true };
   }
 }

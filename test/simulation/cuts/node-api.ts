@@ -59,7 +59,7 @@ export class NodeApi {
         timeoutMs: undefined,
         reply: undefined,
       });
-      signal.addEventListener("abort", () => batch.cancel());
+      signal.addEventListener("abort", () => batch.end());
       while (!batch.isDone) yield { results: await batch.next() };
       return;
     }

@@ -361,6 +361,8 @@ class HedgerowService(Protocol):
         lose a grant that is on its way. Safe to repeat.
 
         `canceled` comes later if the node must first release a grant itself.
+
+        It also cancels the call in a batch that has this `wait_id`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1286,6 +1288,8 @@ class HedgerowServiceClient(ConnectClient, service=HedgerowService):
             lose a grant that is on its way. Safe to repeat.
 
             `canceled` comes later if the node must first release a grant itself.
+
+            It also cancels the call in a batch that has this `wait_id`.
             """
             ...
 
@@ -2209,6 +2213,8 @@ class HedgerowServiceSync(Protocol):
         lose a grant that is on its way. Safe to repeat.
 
         `canceled` comes later if the node must first release a grant itself.
+
+        It also cancels the call in a batch that has this `wait_id`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3128,6 +3134,8 @@ class HedgerowServiceClientSync(ConnectClientSync, service=HedgerowServiceSync):
             lose a grant that is on its way. Safe to repeat.
 
             `canceled` comes later if the node must first release a grant itself.
+
+            It also cancels the call in a batch that has this `wait_id`.
             """
             ...
 

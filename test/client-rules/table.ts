@@ -3,6 +3,7 @@ import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ACTOR_ERASURE } from "./cases/actor-erasure.ts";
 import { ACTOR_INSPECTION } from "./cases/actor-inspection.ts";
+import { ACTOR_REQUESTS } from "./cases/actor-requests.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
 import { BROADCASTS } from "./cases/broadcasts.ts";
 import { STUCK_WORK, WORK_THAT_ENDS_ITSELF } from "./cases/closing.ts";
@@ -79,6 +80,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "slow consumers": SLOW_CONSUMERS,
   publishing: PUBLISHING,
   "shared requests": SHARED_REQUESTS,
+  "shared requests of actors": ACTOR_REQUESTS,
   "groups of renewals": RENEWAL_GROUPS,
   "leases in groups": GROUPED_LEASES,
   "sharing after delays": SHARING_AFTER_DELAYS,

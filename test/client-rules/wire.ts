@@ -53,8 +53,9 @@ export function decodeRequest(url: string, body: string): DecodedRequest {
     return { ...sent, fields: jsonOf(method.input, bytes), batched: [] };
   // The three batch methods have the same messages.
   const { calls } = fromBinary(BatchReadsRequestSchema, bytes);
-  const decoded = calls.map(({ method, request }) => ({
+  const decoded = calls.map(({ method, request, waitId }) => ({
     method,
+    ...(waitId !== undefined && { waitId }),
     ...jsonOf(methodNamed(method).input, request),
   }));
   const batched = calls.map((call) => methodNamed(call.method));

@@ -7201,8 +7201,16 @@ function acquisitionAfter(request, elapsedMs) {
     waited: durationFromMs3(durationMs5(waited) + elapsedMs)
   };
 }
-function batchMethodOf(method, request, { acquisition, isRenewal = false }) {
+function isActorCall(method) {
+  return method === METHODS.sendToOwner || method === METHODS.sendToOwnerOnce;
+}
+function batchMethodOf(method, request, { acquisition, isRenewal = false, isAlone = false }) {
+  if (isAlone)
+    return null;
   switch (method) {
+    case METHODS.sendToOwner:
+    case METHODS.sendToOwnerOnce:
+      return request.callers ? null : METHODS.batchWrites;
     case METHODS.get: {
       const { limit, pageToken } = request;
       const isNewest = Number(limit) === 0 || Number(limit) === 1;
@@ -7770,7 +7778,7 @@ async function sendCallWithId(call) {
   const { operation, retryUntil, run, senderWithin } = call;
   const send = senderWithin(operation);
   let failedUrl = null;
-  const sendAndRecord = (url, timeoutMs) => send(url, timeoutMs).catch((thrown) => {
+  const sendAndRecord = (url, timeoutMs, isDuplicate) => send(url, timeoutMs, isDuplicate).catch((thrown) => {
     failedUrl = isNodeFailure(thrown) ? url : null;
     throw thrown;
   });
@@ -8140,7 +8148,7 @@ class SharedAttempt {
     if (outcome.case === "response")
       this.#respond(outcome.value, header);
     else if (outcome.case === "error")
-      this.fail(errorFromDetail(outcome.value));
+      this.fail(connectErrorOf2(outcome.value));
     else if (outcome.case === "sendAlone" && outcome.value)
       this.sendAlone();
     else
@@ -8191,13 +8199,16 @@ class SharedAttempt {
 function withAuthorization(connection, authorization) {
   return { ...connection, headers: async () => headersWith(authorization) };
 }
-function errorFromDetail({
+function errorFromDetail(error) {
+  return fromConnectError(connectErrorOf2(error));
+}
+function connectErrorOf2({
   status,
   message,
   detail
 }) {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
-  return fromConnectError(new ConnectError5(message, status, undefined, details));
+  return new ConnectError5(message, status, undefined, details);
 }
 function canceledError2({ what }) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
@@ -8256,7 +8267,7 @@ class Retrier {
             this.addresses.reconnect(url);
             this.addresses.leave(url);
             duplicateUrl = this.addresses.current;
-            return await send(duplicateUrl, operation.remainingMs());
+            return await send(duplicateUrl, operation.remainingMs(), true);
           },
           isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read")),
           refusals: rules.ifSlow === "duplicate once" ? { includes: hadNoEffect, onOneLeft } : undefined
@@ -8383,11 +8394,16 @@ function isFromNode(thrown) {
 function isRefusingStatus(status) {
   return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
 }
+function mayFollowForwarding(status) {
+  return status >= 300 && status < 400 || status === 404;
+}
 function isPageStatus(status) {
   return status === 200 || status === 500;
 }
 
 // src/client/transport/sharing/sent-batch.ts
+var CANCEL_TIMEOUT_MS = 1000;
+
 class SentBatch {
   options;
   calls;
@@ -8395,6 +8411,7 @@ class SentBatch {
   #operation;
   #status = 0;
   #received = "no stream";
+  #id = null;
   constructor(options, calls) {
     this.options = options;
     this.calls = calls;
@@ -8422,26 +8439,64 @@ class SentBatch {
     }
   }
   async #readResults() {
-    const { method } = this.options;
+    const { method, actors } = this.options;
     const { connection, authorization } = this.calls[0].options;
     const http = async (...request) => {
       const response = await connection.http(...request);
       this.#status = response.status;
       return response;
     };
-    const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
+    const calls = this.calls.map((call, index) => {
+      const waitId = this.#waitIdOf(call, index);
+      return { ...call.joinBatch(() => this.#leave(index, waitId)), waitId };
+    });
     const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, create6(method.input, { calls }), this.#operation.signal);
     this.#received = "stream";
     for await (const response of responses) {
+      actors?.onResults();
       for (const result of response.results) {
         this.#received = "results";
+        if (actors && result.outcome.case === "sendAlone")
+          this.options.onRefused();
         this.#take(result.index)?.settle(result, header);
       }
     }
   }
-  #leave(index) {
-    if (this.#take(index) !== undefined && this.#open.size === 0)
+  #waitIdOf({ options }, index) {
+    const { actors } = this.options;
+    if (actors === undefined || options.attempt.callerSignal === undefined)
+      return;
+    this.#id ??= actors.random.id();
+    return `${this.#id}/${index}`;
+  }
+  #leave(index, waitId) {
+    const call = this.#take(index);
+    if (call === undefined)
+      return;
+    if (this.#open.size === 0)
       this.#operation.abandon();
+    else if (waitId !== undefined && call.options.attempt.callerSignal?.aborted)
+      afterTick(() => void this.#cancel(call, waitId));
+  }
+  async #cancel({ options }, waitId) {
+    let __stack = [];
+    try {
+      if (this.#isAborted)
+        return;
+      const { cancelWait } = HedgerowService.method;
+      const { clock, shutdown } = this.options;
+      const attempt = __using(__stack, new Operation(clock, cancelWait.name, {}, CANCEL_TIMEOUT_MS, shutdown), 0);
+      const request = codecOf(cancelWait).request.serialize(create6(cancelWait.input, { waitId }));
+      const connection = withAuthorization(options.connection, options.authorization);
+      await plainCall({ ...connection, graceMs: 0 }, cancelWait, request, attempt).catch(() => {});
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  get #isAborted() {
+    return this.#operation.ended !== null;
   }
   #take(index) {
     const call = this.#open.get(index);
@@ -8457,7 +8512,7 @@ class SentBatch {
     const mayHaveStarted = this.#status === 200 && (this.#received === "results" || !isFromNode(thrown));
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
     const isPage = this.#received === "no stream" && isPageStatus(this.#status);
-    if (isRefused || isPage)
+    if (isRefused || isPage || this.#mayBeErrorPage)
       this.options.onRefused();
     for (const [index, call] of this.#open) {
       if (isRefused)
@@ -8469,8 +8524,11 @@ class SentBatch {
   }
   #isRefusal(thrown, error) {
     if (this.#received === "no stream")
-      return isRefusingStatus(this.#status);
+      return isRefusingStatus(this.#status) && !this.#mayBeErrorPage;
     return this.#received === "stream" && isRefusalInStream(thrown, error);
+  }
+  get #mayBeErrorPage() {
+    return this.options.actors?.wasServed === true && mayFollowForwarding(this.#status);
   }
 }
 function shortStreamError() {
@@ -8510,29 +8568,41 @@ function sendBatchOfOne(clock, shutdown, options, call, onHeader) {
 var MAX_IN_FLIGHT = 2;
 var LATE_MS = 20;
 var FULL_LOAD_CALLS = 40;
+var PACE_MS = 1;
 var AFTER_BATCH_MS = 20;
 var MAX_CALL_BYTES2 = 64 * 1024;
 var MAX_BATCH_CALLS = 256;
 var MAX_BATCH_BYTES = 256 * 1024;
 var CALL_OVERHEAD_BYTES = 40;
 var REFUSED_MS = 60000;
+var SHORT_CALLS = {
+  maxInFlight: MAX_IN_FLIGHT,
+  lateMs: LATE_MS,
+  fullLoadCalls: FULL_LOAD_CALLS
+};
+var ACTOR_CALLS = { maxInFlight: 1, lateMs: PACE_MS, fullLoadCalls: 1 };
 var EMPTY = { kind: "empty" };
 var COLLECTING = { kind: "collecting" };
 
 class CallQueue {
-  clock;
+  runtime;
   method;
   shutdown;
+  isForActors;
   #state = EMPTY;
   #queued = [];
   #flights = [];
   #sentCalls = 0;
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
-  constructor(clock, method, shutdown) {
-    this.clock = clock;
+  #hasServedActors = false;
+  #pace;
+  constructor(runtime, method, shutdown, isForActors) {
+    this.runtime = runtime;
     this.method = method;
     this.shutdown = shutdown;
+    this.isForActors = isForActors;
+    this.#pace = isForActors ? ACTOR_CALLS : SHORT_CALLS;
   }
   add(call) {
     if (call.options.request.length > MAX_CALL_BYTES2 || this.#isRefused)
@@ -8542,7 +8612,7 @@ class CallQueue {
       this.#sendSoon();
   }
   get #isRefused() {
-    return this.clock.now() < this.#refusedAt + REFUSED_MS;
+    return this.runtime.clock.now() < this.#refusedAt + REFUSED_MS;
   }
   #enter(state) {
     if (this.#state.kind === "blocked")
@@ -8552,7 +8622,8 @@ class CallQueue {
   #sendSoon() {
     if (this.#state.kind === "collecting")
       return;
-    if (this.clock.now() < this.#batchEndedAt + AFTER_BATCH_MS) {
+    const hasOpenActorCalls = this.isForActors && this.#sentCalls > 0;
+    if (hasOpenActorCalls || this.runtime.clock.now() < this.#batchEndedAt + AFTER_BATCH_MS) {
       this.#enter(COLLECTING);
       afterTick(() => this.#sendIfFree());
     } else {
@@ -8563,11 +8634,11 @@ class CallQueue {
     this.#enter(EMPTY);
     if (this.#queued.length === 0)
       return;
-    const now = this.clock.now();
-    this.#flights = this.#flights.filter(({ sentAt }) => sentAt + LATE_MS > now);
+    const now = this.runtime.clock.now();
+    this.#flights = this.#flights.filter(({ sentAt }) => sentAt + this.#pace.lateMs > now);
     const freeAt = this.#freeAt();
     if (freeAt > now) {
-      const timer = this.clock.schedule(freeAt - now, () => this.#sendIfFree());
+      const timer = this.runtime.clock.schedule(freeAt - now, () => this.#sendIfFree());
       this.#enter({ kind: "blocked", timer });
       return;
     }
@@ -8581,8 +8652,9 @@ class CallQueue {
         this.#send(batch, now);
   }
   #freeAt() {
-    const load = Math.min(1, (this.#sentCalls + this.#queued.length) / FULL_LOAD_CALLS);
-    return (this.#flights.at(-MAX_IN_FLIGHT)?.sentAt ?? Number.NEGATIVE_INFINITY) + load * LATE_MS;
+    const { maxInFlight, lateMs, fullLoadCalls } = this.#pace;
+    const load = Math.min(1, (this.#sentCalls + this.#queued.length) / fullLoadCalls);
+    return (this.#flights.at(-maxInFlight)?.sentAt ?? Number.NEGATIVE_INFINITY) + load * lateMs;
   }
   #send(calls, now) {
     const first = calls[0];
@@ -8595,18 +8667,24 @@ class CallQueue {
     const onEnd = () => {
       this.#sentCalls -= calls.length;
       if (calls.length > 1)
-        this.#batchEndedAt = this.clock.now();
+        this.#batchEndedAt = this.runtime.clock.now();
       this.#flights = this.#flights.filter((each) => each !== flight);
       this.#sendSoon();
     };
     if (isAlone)
       return void first.sendAlone().then(onEnd);
-    const { clock, method, shutdown } = this;
+    const { method, shutdown } = this;
+    const { clock, random } = this.runtime;
     const onRefused = () => {
       this.#refusedAt = clock.now();
     };
-    new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
+    const actors = this.isForActors ? { random, wasServed: this.#hasServedActors, onResults: this.#onActorResults } : undefined;
+    new SentBatch({ clock, method, shutdown, onEnd, onRefused, actors }, calls).send();
   }
+  #onActorResults = () => {
+    this.#hasServedActors = true;
+    this.#batchEndedAt = this.runtime.clock.now();
+  };
 }
 function batchesOf(calls) {
   const batches = [];
@@ -8628,11 +8706,11 @@ function batchesOf(calls) {
 
 // src/client/transport/sharing/shared-requests.ts
 class SharedRequests {
-  clock;
+  runtime;
   shutdown;
   #queues = new Map;
-  constructor(clock, shutdown) {
-    this.clock = clock;
+  constructor(runtime, shutdown) {
+    this.runtime = runtime;
     this.shutdown = shutdown;
   }
   call(carrier, options) {
@@ -8640,12 +8718,12 @@ class SharedRequests {
     this.#queueOf(carrier, options).add(call);
     return call.response();
   }
-  #queueOf(carrier, { connection: { url }, isRenewal }) {
-    const kind = isRenewal ? "renewals" : carrier;
+  #queueOf(carrier, { connection: { url }, isRenewal, method }) {
+    const kind = isRenewal ? "renewals" : isActorCall(method) ? "actors" : carrier;
     const byUrl = this.#queues.get(kind) ?? new Map;
     let queue = byUrl.get(url);
     if (queue === undefined) {
-      queue = new CallQueue(this.clock, carrier, this.shutdown);
+      queue = new CallQueue(this.runtime, carrier, this.shutdown, kind === "actors");
       this.#queues.set(kind, byUrl.set(url, queue));
     }
     return queue;
@@ -8737,7 +8815,7 @@ class Calls {
   constructor(options, runtime, shutdown, {
     addresses = new NodeAddresses(options.urls),
     logTime = new LogTime(webRuntime().clock),
-    requests = new SharedRequests(runtime.clock, shutdown),
+    requests = new SharedRequests(runtime, shutdown),
     feeds = null,
     watchStarts = new WatchStarts(runtime.clock)
   } = {}) {
@@ -8918,7 +8996,11 @@ class Calls {
   async #send(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
     const requestNow = () => options.acquisition?.mayWait === true ? acquisitionAfter(request, Math.floor(operation.timeoutMs - operation.remainingMs())) : request;
-    const senderWithin = (within) => (url, timeoutMs) => this.#attempt(url, method, requestNow(), timeoutMs, options, within);
+    const hasId = isMessage3(request, SendToOwnerOnceRequestSchema);
+    const senderWithin = (within) => (url, timeoutMs, isDuplicate = false) => {
+      const given = hasId && isDuplicate ? { ...options, isAlone: true } : options;
+      return this.#attempt(url, method, requestNow(), timeoutMs, given, within);
+    };
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
@@ -8931,7 +9013,6 @@ class Calls {
       ifSlow: slowAttemptRuleOf(method, idempotency, request)
     };
     const run = (within, send, ifSlow) => this.#retrier.run(within, send, ifSlow === undefined ? rules : { ...rules, ifSlow });
-    const hasId = isMessage3(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0 ? sendCallWithId({
       operation,
       retryUntil: this.runtime.clock.now() + retryWindowMs(request.idTtl && durationMs7(request.idTtl)),

@@ -4,7 +4,7 @@ import type { Operation } from "../../runtime/operation.ts";
 import { failureOf, isSentByNode } from "./connection.ts";
 import { errorAfterUnknownOutcome, type SlowAttemptRule } from "./retry-rules.ts";
 
-type Send<T> = (url: string, timeoutMs: number) => Promise<T>;
+type Send<T> = (url: string, timeoutMs: number, isDuplicate?: boolean) => Promise<T>;
 
 interface CallWithId<T> {
   readonly operation: Operation;
@@ -25,8 +25,8 @@ export async function sendCallWithId<T>(call: CallWithId<T>): Promise<T> {
   const { operation, retryUntil, run, senderWithin } = call;
   const send = senderWithin(operation);
   let failedUrl = null as string | null;
-  const sendAndRecord: Send<T> = (url, timeoutMs) =>
-    send(url, timeoutMs).catch((thrown: unknown) => {
+  const sendAndRecord: Send<T> = (url, timeoutMs, isDuplicate) =>
+    send(url, timeoutMs, isDuplicate).catch((thrown: unknown) => {
       failedUrl = isNodeFailure(thrown) ? url : null;
       throw thrown;
     });

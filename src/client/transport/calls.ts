@@ -98,7 +98,7 @@ export class Calls {
       addresses = new NodeAddresses(options.urls),
       // The clock of leases may jump ahead with the time of day.
       logTime = new LogTime(webRuntime().clock),
-      requests = new SharedRequests(runtime.clock, shutdown),
+      requests = new SharedRequests(runtime, shutdown),
       feeds = null,
       watchStarts = new WatchStarts(runtime.clock),
     }: Partial<SharedCallParts> = {},
@@ -314,8 +314,14 @@ export class Calls {
       options.acquisition?.mayWait === true
         ? acquisitionAfter(request, Math.floor(operation.timeoutMs - operation.remainingMs()))
         : request;
-    const senderWithin = (within: Operation) => (url: string, timeoutMs: number) =>
-      this.#attempt(url, method, requestNow(), timeoutMs, options, within);
+    const hasId = isMessage(request, SendToOwnerOnceRequestSchema);
+    const senderWithin =
+      (within: Operation) =>
+      (url: string, timeoutMs: number, isDuplicate = false) => {
+        // The duplicate of an actor's call goes alone: it must not share the fate of other calls, or wait for them.
+        const given = hasId && isDuplicate ? { ...options, isAlone: true } : options;
+        return this.#attempt(url, method, requestNow(), timeoutMs, given, within);
+      };
     const retries = this.#retrier.retriesOf(operation);
     const hasEffect = hasLastingEffect(method, idempotency);
     const maxAttemptMs = isWrite(method) ? MAX_WRITE_ATTEMPT_MS : Infinity;
@@ -332,7 +338,6 @@ export class Calls {
       send: ReturnType<typeof senderWithin>,
       ifSlow?: SlowAttemptRule,
     ) => this.#retrier.run(within, send, ifSlow === undefined ? rules : { ...rules, ifSlow });
-    const hasId = isMessage(request, SendToOwnerOnceRequestSchema);
     const response = await (hasId && retries > 0
       ? sendCallWithId({
           operation,

@@ -78,7 +78,7 @@ export class Retrier {
    */
   async run<T>(
     operation: Operation,
-    send: (url: string, timeoutMs: number) => Promise<T>,
+    send: (url: string, timeoutMs: number, isDuplicate?: boolean) => Promise<T>,
     rules: AttemptRules,
   ): Promise<T> {
     const { idempotency, retries, request, hasEffect = false } = rules;
@@ -110,7 +110,7 @@ export class Retrier {
             this.addresses.reconnect(url);
             this.addresses.leave(url);
             duplicateUrl = this.addresses.current;
-            return await send(duplicateUrl, operation.remainingMs());
+            return await send(duplicateUrl, operation.remainingMs(), true);
           },
           isDecision: (error) => !(error instanceof NotSent || mayRepeat(failureOf(error), "read")),
           refusals:

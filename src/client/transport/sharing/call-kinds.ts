@@ -1,7 +1,11 @@
 import type { DescMethod, DescMethodServerStreaming, Message } from "@bufbuild/protobuf";
 import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
-import { type GetRequest, HedgerowService } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  type GetRequest,
+  HedgerowService,
+  type SendToOwnerRequest,
+} from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 
 const METHODS = HedgerowService.method;
 
@@ -46,15 +50,27 @@ export interface BatchableCallOptions extends CallOptions {
   readonly isRenewal?: boolean;
   /** Whether the call leaves in a batch even if no other call joins it. */
   readonly needsBatch?: boolean;
+  /** Whether the attempt needs a request of its own. */
+  readonly isAlone?: boolean;
+}
+
+/** Whether the method calls a key's handler. Such calls have a queue of their own, since they may last long. */
+export function isActorCall(method: DescMethod): boolean {
+  return method === METHODS.sendToOwner || method === METHODS.sendToOwnerOnce;
 }
 
 /** The method that can carry this call; null if the call always needs a request of its own. */
 export function batchMethodOf(
   method: DescMethod,
   request: Message,
-  { acquisition, isRenewal = false }: BatchableCallOptions,
+  { acquisition, isRenewal = false, isAlone = false }: BatchableCallOptions,
 ): BatchMethod | null {
+  if (isAlone) return null;
   switch (method) {
+    case METHODS.sendToOwner:
+    case METHODS.sendToOwnerOnce:
+      // A handler's own call holds its key's turn, so it waits for nothing.
+      return (request as SendToOwnerRequest).callers ? null : METHODS.batchWrites;
     case METHODS.get: {
       const { limit, pageToken } = request as GetRequest;
       const isNewest = Number(limit) === 0 || Number(limit) === 1;

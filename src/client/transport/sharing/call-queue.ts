@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../runtime/runtime.ts";
+import type { Runtime, Timer } from "../../../runtime/runtime.ts";
 import { afterTick } from "../../../runtime/web.ts";
 import { SentBatch } from "./sent-batch.ts";
 import type { BatchMethod } from "./call-kinds.ts";
@@ -16,6 +16,8 @@ const LATE_MS = 20;
  * proportion: few calls gain little from a batch, and on a real network would wait a round trip for it.
  */
 const FULL_LOAD_CALLS = 40;
+/** Milliseconds for which a request with actors' calls holds back the next one. Their results may take any time. */
+const PACE_MS = 1;
 /** Milliseconds after a batch in which its callers are expected to make their next calls. */
 const AFTER_BATCH_MS = 20;
 /** Maximum bytes of a call's request that may queue. A larger call gains little, and would delay its batch. */
@@ -27,6 +29,20 @@ const MAX_BATCH_BYTES = 256 * 1024;
 const CALL_OVERHEAD_BYTES = 40;
 /** Milliseconds without batches after the address has refused one. Then the node may have been updated. */
 const REFUSED_MS = 60_000;
+
+/** When a queue holds back its calls. See the constants above. */
+interface Pace {
+  readonly maxInFlight: number;
+  readonly lateMs: number;
+  readonly fullLoadCalls: number;
+}
+
+const SHORT_CALLS: Pace = {
+  maxInFlight: MAX_IN_FLIGHT,
+  lateMs: LATE_MS,
+  fullLoadCalls: FULL_LOAD_CALLS,
+};
+const ACTOR_CALLS: Pace = { maxInFlight: 1, lateMs: PACE_MS, fullLoadCalls: 1 };
 
 /** A request that counts as in flight. */
 interface Flight {
@@ -58,12 +74,18 @@ export class CallQueue {
   /** Times at which the last batch of several calls ended, and at which the address last refused a batch. */
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
+  /** Whether the address has given a result in a batch of actors' calls. */
+  #hasServedActors = false;
+  readonly #pace: Pace;
 
   constructor(
-    private readonly clock: Clock,
+    private readonly runtime: Pick<Runtime, "clock" | "random">,
     private readonly method: BatchMethod,
     private readonly shutdown: AbortSignal | undefined,
-  ) {}
+    private readonly isForActors: boolean,
+  ) {
+    this.#pace = isForActors ? ACTOR_CALLS : SHORT_CALLS;
+  }
 
   add(call: SharedAttempt): void {
     if (call.options.request.length > MAX_CALL_BYTES || this.#isRefused)
@@ -73,7 +95,7 @@ export class CallQueue {
   }
 
   get #isRefused(): boolean {
-    return this.clock.now() < this.#refusedAt + REFUSED_MS;
+    return this.runtime.clock.now() < this.#refusedAt + REFUSED_MS;
   }
 
   #enter(state: QueueState): void {
@@ -84,7 +106,9 @@ export class CallQueue {
   /** The callers that a batch has woken make their next calls in one tick. The first would leave without the others. */
   #sendSoon(): void {
     if (this.#state.kind === "collecting") return;
-    if (this.clock.now() < this.#batchEndedAt + AFTER_BATCH_MS) {
+    // On a busy machine a send takes longer than PACE_MS, so the calls of one tick would all leave singly.
+    const hasOpenActorCalls = this.isForActors && this.#sentCalls > 0;
+    if (hasOpenActorCalls || this.runtime.clock.now() < this.#batchEndedAt + AFTER_BATCH_MS) {
       this.#enter(COLLECTING);
       afterTick(() => this.#sendIfFree());
     } else {
@@ -95,11 +119,11 @@ export class CallQueue {
   #sendIfFree(): void {
     this.#enter(EMPTY);
     if (this.#queued.length === 0) return;
-    const now = this.clock.now();
-    this.#flights = this.#flights.filter(({ sentAt }) => sentAt + LATE_MS > now);
+    const now = this.runtime.clock.now();
+    this.#flights = this.#flights.filter(({ sentAt }) => sentAt + this.#pace.lateMs > now);
     const freeAt = this.#freeAt();
     if (freeAt > now) {
-      const timer = this.clock.schedule(freeAt - now, () => this.#sendIfFree());
+      const timer = this.runtime.clock.schedule(freeAt - now, () => this.#sendIfFree());
       this.#enter({ kind: "blocked", timer });
       return;
     }
@@ -111,8 +135,9 @@ export class CallQueue {
 
   /** Returns the time at which the queue may leave, unless a request ends before or more calls come. */
   #freeAt(): number {
-    const load = Math.min(1, (this.#sentCalls + this.#queued.length) / FULL_LOAD_CALLS);
-    return (this.#flights.at(-MAX_IN_FLIGHT)?.sentAt ?? Number.NEGATIVE_INFINITY) + load * LATE_MS;
+    const { maxInFlight, lateMs, fullLoadCalls } = this.#pace;
+    const load = Math.min(1, (this.#sentCalls + this.#queued.length) / fullLoadCalls);
+    return (this.#flights.at(-maxInFlight)?.sentAt ?? Number.NEGATIVE_INFINITY) + load * lateMs;
   }
 
   #send(calls: readonly SharedAttempt[], now: number): void {
@@ -126,17 +151,27 @@ export class CallQueue {
     this.#sentCalls += calls.length;
     const onEnd = () => {
       this.#sentCalls -= calls.length;
-      if (calls.length > 1) this.#batchEndedAt = this.clock.now();
+      if (calls.length > 1) this.#batchEndedAt = this.runtime.clock.now();
       this.#flights = this.#flights.filter((each) => each !== flight);
       this.#sendSoon();
     };
     if (isAlone) return void first.sendAlone().then(onEnd);
-    const { clock, method, shutdown } = this;
+    const { method, shutdown } = this;
+    const { clock, random } = this.runtime;
     const onRefused = () => {
       this.#refusedAt = clock.now();
     };
-    void new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
+    const actors = this.isForActors
+      ? { random, wasServed: this.#hasServedActors, onResults: this.#onActorResults }
+      : undefined;
+    void new SentBatch({ clock, method, shutdown, onEnd, onRefused, actors }, calls).send();
   }
+
+  /** A batch of actors' calls wakes its callers in several steps, and may end much later. */
+  readonly #onActorResults = (): void => {
+    this.#hasServedActors = true;
+    this.#batchEndedAt = this.runtime.clock.now();
+  };
 }
 
 /** Splits calls into batches within the limits. A request has one token, so only calls with the same token share it. */

@@ -30,6 +30,11 @@ export function isRefusingStatus(status: number): boolean {
   return (status >= 300 && status < 499 && status !== 408 && status !== 429) || status === 501;
 }
 
+/** Whether a proxy may also send this refusal after it has forwarded the request, as nginx does for its error page. */
+export function mayFollowForwarding(status: number): boolean {
+  return (status >= 300 && status < 400) || status === 404;
+}
+
 /** Whether a proxy may respond to an unknown path with a web page of this status. Each later request would fail too. */
 export function isPageStatus(status: number): boolean {
   return status === 200 || status === 500;

@@ -105,7 +105,7 @@ export class SharedAttempt {
   /** Ends the attempt with its result in a batch. `header`: that of the batch's response. */
   settle({ outcome }: BatchedResult, header: Headers): void {
     if (outcome.case === "response") this.#respond(outcome.value, header);
-    else if (outcome.case === "error") this.fail(errorFromDetail(outcome.value));
+    else if (outcome.case === "error") this.fail(connectErrorOf(outcome.value));
     else if (outcome.case === "sendAlone" && outcome.value) void this.sendAlone();
     else this.fail(new HedgerowError("outcome_unknown", "the result is empty: update the client"));
   }
@@ -165,13 +165,18 @@ export function withAuthorization(
 }
 
 /** The error of one call or item within a shared request. */
-export function errorFromDetail({
+export function errorFromDetail(error: Omit<BatchedError, keyof Message>): HedgerowError {
+  return fromConnectError(connectErrorOf(error));
+}
+
+/** The same error as a request of its own would throw it, so `isSentByNode` knows it. */
+function connectErrorOf({
   status,
   message,
   detail,
-}: Omit<BatchedError, keyof Message>): HedgerowError {
+}: Omit<BatchedError, keyof Message>): ConnectError {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
-  return fromConnectError(new ConnectError(message, status as Code, undefined, details));
+  return new ConnectError(message, status as Code, undefined, details);
 }
 
 function canceledError({ what }: Operation): HedgerowError {

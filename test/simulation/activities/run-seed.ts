@@ -7,7 +7,7 @@ import type { SimulatedNode } from "../world/cluster.ts";
 import { injectFaults } from "../world/faults.ts";
 import { Tempo } from "../world/tempo.ts";
 import { ActivityWorld } from "./activity-world.ts";
-import { type ActivityHistory, type Conditions, LOCK_LEASE_MS, TAKEOVER_MS } from "./history.ts";
+import { type ActivityHistory, type Conditions, GRACE_MS, LOCK_LEASE_MS, TAKEOVER_MS } from "./history.ts";
 import { ActivityWorkload, KEYS } from "./workload.ts";
 
 const WORKERS = 3;
@@ -34,6 +34,10 @@ const MIXES = {
     mayLoseLocks: false,
     crashes: "none",
     inject: (world, untilMs) => [injectSingleFaults(world, untilMs)],
+  },
+  rollouts: {
+    ...{ hasFaults: true, mayLoseLocks: false, crashes: "none" },
+    inject: (world, untilMs) => [injectRollouts(world, untilMs), replaceWorkers(world, untilMs)],
   },
   database: {
     ...ANY_FAULT,
@@ -93,9 +97,7 @@ const MIX_OF_SEED: readonly MixName[] = [
   "database",
   "poison",
   "workers",
-  "all",
-  "nodes",
-  "library",
+  "all", "rollouts", "library",
   "library rollouts",
   "all",
   "nodes",
@@ -200,6 +202,20 @@ function injectRollouts({ cluster }: ActivityWorld, untilMs: number): FaultCount
     const node = cluster.nodes[stops % cluster.nodes.length] as SimulatedNode;
     cluster.scheduler.at(at, () => NODE_FAULTS.stops(cluster, node)());
     counts.set("stops", stops);
+  }
+  return counts;
+}
+
+/** One worker after another closes, at any moment of the nodes' rollout. */
+function replaceWorkers(world: ActivityWorld, untilMs: number): FaultCounts {
+  const { scheduler, prng } = world.cluster;
+  const counts = new Map<string, number>();
+  for (let at = STARTED_MS + LEASE_MS, closes = 1; at < untilMs; at += LEASE_MS, closes++) {
+    scheduler.at(at + prng.pick([prng.between(-50, 50), prng.between(-GRACE_MS, GRACE_MS)]), () => {
+      world.start();
+      void world.running[0]?.close();
+    });
+    counts.set("worker close", closes);
   }
   return counts;
 }

@@ -69,7 +69,6 @@ class Burst {
       statePrefixes: [PREFIX],
       stepRunner: this.#handlers.runnerAt(() => this.#hostAt(address)),
     });
-    // The simulation of PostgreSQL's locks does not know the fences of shards.
     this.story = new ScaleStory({ nodes: 0, postgres: false, drift: true, configure }, seed);
     this.#hasCrashes = seed % 2 === 0;
     const { cluster } = this.story;

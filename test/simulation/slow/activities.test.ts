@@ -10,7 +10,7 @@ import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** A seed for each mix of faults. */
-const FIXED_SEEDS = [1, 2, 3, 4, 5, 6, 8, 9];
+const FIXED_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 /** A short run has fewer calls, since its faults must still outlast a lock's lease. */
 const SHORT = { faultsMs: 16_000, callPauseMs: 500 } as const;
 const totals = { activities: 0, attempts: 0, faults: 0 };

@@ -138,6 +138,7 @@ export class ActivityWorker {
     const grace = new AbortController();
     const graceEndsAt = clock.now() + this.#graceMs;
     waits?.spareJob(grace.signal);
+    this.#outcomes.hurry();
     this.#interruption.abort(reason);
     const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
     for (const attempt of this.#attempts.values()) attempt.refuseUnlessBegun();

@@ -18,6 +18,8 @@ const MAX_IN_FLIGHT = 4;
 const MAX_CHARACTERS = 512 * 1024;
 /** Timeouts of a request in milliseconds. The first is short, since its node may be paused. It doubles, since all may be slow. */
 const TIMEOUT_MS = { first: 2_000, longest: 16_000 };
+/** The first timeout in a close, whose last outcomes need time for a retry at another node. */
+const CLOSING_TIMEOUT_MS = 500;
 
 export type AttemptOutcome = FinishedAttempt["outcome"];
 
@@ -33,6 +35,7 @@ export class OutcomeSender {
   readonly #closed = new AbortController();
   readonly #failures: CallFailures;
   #unsent = 0;
+  #firstTimeoutMs = TIMEOUT_MS.first;
   /** Whether a sender has yet to take its first outcomes. */
   #isStarting = false;
 
@@ -53,6 +56,11 @@ export class OutcomeSender {
     this.#waiting.add({ attempt: { prefix, key, id, token: fence?.token ?? "", outcome }, lock });
     this.#unsent++;
     if (!this.#isStarting && this.#senders.count < MAX_IN_FLIGHT) void this.#sendWaiting();
+  }
+
+  /** Called when the process begins to close. */
+  hurry(): void {
+    this.#firstTimeoutMs = CLOSING_TIMEOUT_MS;
   }
 
   /** Waits up to `limitMs` for the remaining requests, and then leaves their locks to expire. */
@@ -97,7 +105,7 @@ export class OutcomeSender {
   async #send(batch: UnsentOutcome["attempt"][]): Promise<void> {
     const { signal } = this.#closed;
     let attempts = batch;
-    let timeoutMs = TIMEOUT_MS.first;
+    let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
         await this.calls.finish(create(FinishActivitiesRequestSchema, { attempts }), {

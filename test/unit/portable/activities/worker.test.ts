@@ -43,6 +43,7 @@ function workerOf(work: ActivityDeclaration<object>, graceMs?: number) {
     stored: [] as FinishedAttempt[],
     batches: [] as number[],
     renewals: [] as number[],
+    silentRequests: 0,
     renewal: LEASE_MS as number | HedgerowError,
     finishError: (_attempts: FinishedAttempt[]): HedgerowError | null => null,
   };
@@ -75,7 +76,11 @@ function workerOf(work: ActivityDeclaration<object>, graceMs?: number) {
         signal.addEventListener("abort", () => response.reject(signal.reason));
         return create(AcquireActivitiesResponseSchema, await response.promise);
       },
-      async finish({ attempts }) {
+      async finish({ attempts }, { timeoutMs }) {
+        if (nodes.silentRequests-- > 0) {
+          await new Promise((resolve) => clock.schedule(timeoutMs, () => resolve(null)));
+          throw new HedgerowError("timeout", "the node is silent");
+        }
         const error = nodes.finishError(attempts);
         if (error !== null) throw error;
         nodes.batches.push(attempts.length);
@@ -361,6 +366,15 @@ test("a close retries an outcome for its whole grace, which outlasts a failover"
   await pass(1_000);
   await closed;
   expect(outcomes()).toEqual([["result", "1"]]);
+});
+
+test("the outcomes at the end of a grace are retried in time if a node is silent", async () => {
+  const { worker, give, pass, nodes, outcomes } = workerOf({ run: aborted }, 1_000);
+  await give();
+  nodes.silentRequests = 1;
+  void worker.close();
+  await pass(worker.maxCloseMs);
+  expect(outcomes()).toEqual(["interrupted"]);
 });
 
 test("a close in an outage ends in time, warns of the lost outcomes, and leaves no timer", async () => {

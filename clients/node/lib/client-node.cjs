@@ -16095,6 +16095,7 @@ var import_protobuf18 = require("@bufbuild/protobuf");
 var MAX_IN_FLIGHT3 = 4;
 var MAX_CHARACTERS = 512 * 1024;
 var TIMEOUT_MS = { first: 2000, longest: 16000 };
+var CLOSING_TIMEOUT_MS = 500;
 
 class OutcomeSender {
   runtime;
@@ -16105,6 +16106,7 @@ class OutcomeSender {
   #closed = new AbortController;
   #failures;
   #unsent = 0;
+  #firstTimeoutMs = TIMEOUT_MS.first;
   #isStarting = false;
   constructor(runtime, logger, calls) {
     this.runtime = runtime;
@@ -16117,6 +16119,9 @@ class OutcomeSender {
     this.#unsent++;
     if (!this.#isStarting && this.#senders.count < MAX_IN_FLIGHT3)
       this.#sendWaiting();
+  }
+  hurry() {
+    this.#firstTimeoutMs = CLOSING_TIMEOUT_MS;
   }
   async close(limitMs) {
     await this.#senders.drained(this.runtime.clock, limitMs);
@@ -16157,7 +16162,7 @@ class OutcomeSender {
   async #send(batch) {
     const { signal } = this.#closed;
     let attempts = batch;
-    let timeoutMs = TIMEOUT_MS.first;
+    let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
         await this.calls.finish(import_protobuf18.create(FinishActivitiesRequestSchema, { attempts }), {
@@ -16399,6 +16404,7 @@ class ActivityWorker {
     const grace = new AbortController;
     const graceEndsAt = clock.now() + this.#graceMs;
     waits?.spareJob(grace.signal);
+    this.#outcomes.hurry();
     this.#interruption.abort(reason);
     const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
     for (const attempt of this.#attempts.values())

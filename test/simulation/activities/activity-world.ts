@@ -36,6 +36,8 @@ const FAR_AHEAD_MS = 20_000;
 export type WorldOptions = Pick<ClusterOptions, "nodes" | "postgres" | "drift" | "keepLines"> & {
   /** Whether the nodes run the handlers themselves. Default: workers do. */
   readonly isLibrary?: boolean;
+  /** Default true. */
+  readonly hasBalancer?: boolean;
 };
 
 /** Nodes and workers with the actor of the simulation. */
@@ -49,12 +51,16 @@ export class ActivityWorld implements Fleet, Disposable {
   readonly #observer = new CommitChecker();
   readonly #errors: string[] = [];
   readonly #prng: Prng;
+  readonly #hasBalancer: boolean;
   /** Shared requests would otherwise wait for the real event loop. */
   readonly #ticks = spyOn(web, "afterTick").mockImplementation((run) =>
     this.cluster.scheduler.after(0, run),
   );
 
-  constructor(seed: number, { nodes, isLibrary = false, ...given }: WorldOptions) {
+  constructor(
+    seed: number,
+    { nodes, isLibrary = false, hasBalancer = true, ...given }: WorldOptions,
+  ) {
     const logger = this.loggerOf("a node");
     const options: ClusterOptions = {
       ...{ ...given, nodes: 0, leaseMs: LEASE_MS, generations: true, observer: this.#observer },
@@ -72,6 +78,7 @@ export class ActivityWorld implements Fleet, Disposable {
     this.cluster.network.neverRepeated.add(OwnerService.method.deliverToOwner.name);
     this.cluster.network.neverRepeated.add(WorkerService.method.runStep.name);
     this.recorder = new Recorder(this.cluster);
+    this.#hasBalancer = hasBalancer;
     this.#prng = this.cluster.prng.fork();
     for (let number = 1; number <= nodes; number++) this.cluster.add(`10.0.0.${number}:8080`);
     restartFailedNodes(this.cluster);
@@ -91,12 +98,8 @@ export class ActivityWorld implements Fleet, Disposable {
       ?.core;
   }
 
-  /** Starts a worker. By default every second one knows the nodes' addresses, and the others only a balancer. */
-  start(
-    addresses = this.workers.length % 2 === 0
-      ? ["balancer"]
-      : this.cluster.nodes.map(({ address }) => address),
-  ): ActivityWorker {
+  /** Starts a worker. By default it knows the nodes' addresses, or with `hasBalancer` every second one only the balancer's. */
+  start(addresses = this.#nextAddresses()): ActivityWorker {
     const name = `worker ${this.workers.length + 1}`;
     const worker = new ActivityWorker(this, name, addresses, this.loggerOf(name));
     this.workers.push(worker);
@@ -174,6 +177,11 @@ export class ActivityWorld implements Fleet, Disposable {
 
   [Symbol.dispose](): void {
     this.#ticks.mockRestore();
+  }
+
+  #nextAddresses(): string[] {
+    if (this.#hasBalancer && this.workers.length % 2 === 0) return ["balancer"];
+    return this.cluster.nodes.map(({ address }) => address);
   }
 
   /** Sets each node's wall clock that is far behind this time. */

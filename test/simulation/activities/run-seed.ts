@@ -6,8 +6,14 @@ import { injectSingleFaults, NODE_FAULTS } from "../workers/node-faults.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { injectFaults } from "../world/faults.ts";
 import { Tempo } from "../world/tempo.ts";
-import { ActivityWorld } from "./activity-world.ts";
-import { type ActivityHistory, type Conditions, GRACE_MS, LOCK_LEASE_MS, TAKEOVER_MS } from "./history.ts";
+import { ActivityWorld, type WorldOptions } from "./activity-world.ts";
+import {
+  type ActivityHistory,
+  type Conditions,
+  GRACE_MS,
+  LOCK_LEASE_MS,
+  TAKEOVER_MS,
+} from "./history.ts";
 import { ActivityWorkload, KEYS } from "./workload.ts";
 
 const WORKERS = 3;
@@ -19,7 +25,7 @@ const LONGEST_FAULT_MS = 6 * LEASE_MS;
 type FaultCounts = ReadonlyMap<string, number>;
 
 interface Mix extends Conditions {
-  readonly isLibrary?: boolean;
+  readonly options?: Pick<WorldOptions, "isLibrary" | "hasBalancer">;
   inject(world: ActivityWorld, untilMs: number, workload: ActivityWorkload): FaultCounts[];
 }
 
@@ -33,6 +39,8 @@ const MIXES = {
     hasFaults: true,
     mayLoseLocks: false,
     crashes: "none",
+    // A balancer without health checks could send all last requests of a closing worker to a silent node.
+    options: { hasBalancer: false },
     inject: (world, untilMs) => [injectSingleFaults(world, untilMs)],
   },
   rollouts: {
@@ -73,7 +81,7 @@ const MIXES = {
     },
   },
   library: {
-    ...{ ...ANY_FAULT, isLibrary: true },
+    ...{ ...ANY_FAULT, options: { isLibrary: true } },
     inject: (world, untilMs) => [
       injectFaults(world.cluster, untilMs, tempoOf(world, 1), true),
       injectOwnerFaults(world.cluster, untilMs, KEYS),
@@ -83,7 +91,7 @@ const MIXES = {
     hasFaults: true,
     mayLoseLocks: false,
     crashes: "none",
-    isLibrary: true,
+    options: { isLibrary: true },
     inject: (world, untilMs) => [injectRollouts(world, untilMs)],
   },
 } as const satisfies Record<string, Mix>;
@@ -97,7 +105,9 @@ const MIX_OF_SEED: readonly MixName[] = [
   "database",
   "poison",
   "workers",
-  "all", "rollouts", "library",
+  "all",
+  "rollouts",
+  "library",
   "library rollouts",
   "all",
   "nodes",
@@ -130,16 +140,16 @@ export function runActivitySeed(
   { faultsMs = 30_000, callPauseMs = 80, keepLines = false }: RunOptions = {},
 ): ActivityRun {
   const mix = MIX_OF_SEED[seed % MIX_OF_SEED.length] as MixName;
-  const { inject, isLibrary = false, ...conditions }: Mix = MIXES[mix];
+  const { inject, options = {}, ...conditions }: Mix = MIXES[mix];
   using world = new ActivityWorld(seed, {
     nodes: 3,
     postgres: seed % 5 !== 0,
     drift: conditions.hasFaults,
-    isLibrary,
+    ...options,
     keepLines,
   });
   const { cluster, recorder } = world;
-  for (let count = 0; count < WORKERS && !isLibrary; count++) world.start();
+  for (let count = 0; count < WORKERS && !options.isLibrary; count++) world.start();
   world.pass(STARTED_MS);
   const untilMs = world.now + faultsMs;
   const workload = new ActivityWorkload(world);

@@ -12,7 +12,7 @@ import type { ActivityInfo } from "../api/actor-inspector.ts";
 import type { EndedActivity, StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../client/node.ts";
 import { messageOf, rejectionIn } from "../errors.ts";
-import type { OfferedActivity } from "../portable/activities/running-attempt.ts";
+import type { OfferedActivity } from "../portable/activities/worker-attempt.ts";
 import { ACTIVITY_LOCKS, MAX_ACTOR_ACTIVITIES } from "../portable/actors/activity-limits.ts";
 import { addNode } from "../portable/messages/handler-node.ts";
 

@@ -1143,7 +1143,7 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       what: "time for an attempt to end after the grace",
       ms: 1_000,
       why: "Its outcome and the rest of the close must still fit into the pod's time.",
-      typescript: "running-attempt.ts CLOSE_LINGER_MS",
+      typescript: "worker-attempt.ts CLOSE_LINGER_MS",
       python: "_activities/attempt.py CLOSE_STOP_TIMEOUT",
       go: "closingStopTimeout",
     },

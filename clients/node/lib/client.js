@@ -15878,7 +15878,7 @@ function withoutResult(attempt) {
   return { ...attempt, outcome: { case: "failure", value } };
 }
 
-// src/portable/activities/running-attempt.ts
+// src/portable/activities/worker-attempt.ts
 import { create as create17 } from "@bufbuild/protobuf";
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
@@ -15887,7 +15887,7 @@ var REFUSED3 = { case: "refused", value: true };
 var INTERRUPTED = { case: "interrupted", value: true };
 var CRASHED = { case: "crashed", value: true };
 
-class RunningAttempt {
+class WorkerAttempt {
   context;
   offered;
   attempt;
@@ -15979,8 +15979,9 @@ class RunningAttempt {
     this.#signal(reason, blockedMs > 0 ? CRASHED : INTERRUPTED, LINGER_MS2);
   }
   #signal(reason, outcome, lingerMs) {
-    if (this.#phase !== "running")
-      return this.#end(REFUSED3);
+    this.refuseUnlessBegun();
+    if (this.#phase === "ended")
+      return;
     const giveUp = () => {
       this.#warn("an activity still runs after its signal has aborted: end it when the signal aborts", {});
       this.#end(this.#decided ?? outcome);
@@ -16164,13 +16165,15 @@ class ActivityWorker {
   #begin(attempt, leaseMs, deadline) {
     const offer = this.#offers.get(offerNameOf(attempt.prefix, attempt.name));
     const remainingMs = Math.floor(deadline - this.options.runtime.clock.now());
-    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2)
-      return this.#outcomes.add(attempt, REFUSED3, null);
+    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2) {
+      this.#outcomes.add(attempt, REFUSED3, null);
+      return;
+    }
     const fence = { name: attempt.fence.name, token: attempt.fence.token };
     const name = attemptNameOf(fence.token, attempt.id);
     const leave = this.#unended.enter();
     const granted = { fence, leaseMs, remainingMs };
-    const running = new RunningAttempt(this.#context, offer, attempt, granted, (outcome) => {
+    const running = new WorkerAttempt(this.#context, offer, attempt, granted, (outcome) => {
       this.#attempts.delete(name);
       this.#outcomes.add(attempt, outcome, running.lock);
       leave();

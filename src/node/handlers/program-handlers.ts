@@ -10,7 +10,7 @@ import { lockRowName } from "../../lease/row-name.ts";
 import { copiedReply } from "../../messaging/handler-runner.ts";
 import { RelayError } from "../../messaging/relay-error.ts";
 import type { Logger } from "../../observe/logger.ts";
-import type { OfferedActivity } from "../../portable/activities/running-attempt.ts";
+import type { OfferedActivity } from "../../portable/activities/worker-attempt.ts";
 import { checkedPrefixes } from "../../portable/actors/checked-prefixes.ts";
 import { addNode } from "../../portable/messages/handler-node.ts";
 import { ProgramWork } from "../../portable/work/program-work.ts";

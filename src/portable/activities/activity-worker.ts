@@ -31,8 +31,8 @@ import {
   CLOSE_LINGER_MS,
   type OfferedActivity,
   REFUSED,
-  RunningAttempt,
-} from "./running-attempt.ts";
+  WorkerAttempt,
+} from "./worker-attempt.ts";
 
 /** Milliseconds after the end of its wait within which a node must respond. */
 const RESPONSE_MS = 3_000;
@@ -74,7 +74,7 @@ export class ActivityWorker {
   /** By `offerNameOf`. */
   readonly #offers = new Map<string, Offer>();
   /** The attempts without an outcome, by `attemptNameOf`. */
-  readonly #attempts = new Map<string, RunningAttempt>();
+  readonly #attempts = new Map<string, WorkerAttempt>();
   readonly #unended = new CallGate();
   readonly #context: AttemptContext;
   readonly #outcomes: OutcomeSender;
@@ -217,13 +217,15 @@ export class ActivityWorker {
   #begin(attempt: ActivityAttempt, leaseMs: number, deadline: number): void {
     const offer = this.#offers.get(offerNameOf(attempt.prefix, attempt.name));
     const remainingMs = Math.floor(deadline - this.options.runtime.clock.now());
-    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2)
-      return this.#outcomes.add(attempt, REFUSED, null);
+    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2) {
+      this.#outcomes.add(attempt, REFUSED, null);
+      return;
+    }
     const fence = { name: attempt.fence.name, token: attempt.fence.token };
     const name = attemptNameOf(fence.token, attempt.id);
     const leave = this.#unended.enter();
     const granted = { fence, leaseMs, remainingMs };
-    const running = new RunningAttempt(this.#context, offer, attempt, granted, (outcome) => {
+    const running = new WorkerAttempt(this.#context, offer, attempt, granted, (outcome) => {
       this.#attempts.delete(name);
       this.#outcomes.add(attempt, outcome, running.lock);
       leave();

@@ -21,7 +21,7 @@ const TIMEOUT_MS = { first: 2_000, longest: 16_000 };
 /** The first timeout in a close, whose last outcomes need time for a retry at another node. */
 const CLOSING_TIMEOUT_MS = 500;
 
-export type AttemptOutcome = FinishedAttempt["outcome"];
+export type ReportedOutcome = FinishedAttempt["outcome"];
 
 interface UnsentOutcome {
   readonly attempt: Pick<FinishedAttempt, "prefix" | "key" | "id" | "token" | "outcome">;
@@ -50,7 +50,7 @@ export class OutcomeSender {
   /** The lock is renewed until the outcome is stored. */
   add(
     { prefix, key, id, fence }: ActivityAttempt,
-    outcome: AttemptOutcome,
+    outcome: ReportedOutcome,
     lock: AttemptLock | null,
   ): void {
     this.#waiting.add({ attempt: { prefix, key, id, token: fence?.token ?? "", outcome }, lock });

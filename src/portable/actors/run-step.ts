@@ -11,7 +11,7 @@ import { HedgerowError, rejectionIn } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
 import type { CheckedActivities, CheckedActivity } from "../activities/checked-activities.ts";
-import type { OfferedActivity } from "../activities/running-attempt.ts";
+import type { OfferedActivity } from "../activities/worker-attempt.ts";
 import type { CheckedKeyState } from "./checked-key-state.ts";
 import { FieldWarnings } from "../values/field-warnings.ts";
 import { addNode } from "../messages/handler-node.ts";

@@ -13,7 +13,7 @@ import * as stored from "../../../src/actors/activities/stored-activity.ts";
 import * as requests from "../../../src/actors/activities/worker-requests.ts";
 import * as locks from "../../../src/client/lease/attempt-locks.ts";
 import { Log } from "../../../src/keys/log.ts";
-import { RunningAttempt } from "../../../src/portable/activities/running-attempt.ts";
+import { WorkerAttempt } from "../../../src/portable/activities/worker-attempt.ts";
 import { KeyStateRunner } from "../../../src/portable/actors/run-step.ts";
 import { PREFIX } from "./history.ts";
 
@@ -57,7 +57,7 @@ export function dropCancellations(): Disposable {
 export function holdStepsDuringAttempts(): Disposable {
   const spies = new DisposableStack();
   let running = Promise.resolve();
-  spies.use(replace(RunningAttempt.prototype, "run", ({ real }) => (running = real())));
+  spies.use(replace(WorkerAttempt.prototype, "run", ({ real }) => (running = real())));
   spies.use(
     replace(KeyStateRunner.prototype, "run", ({ real }, ...step) =>
       running.then(() => real(...step)),

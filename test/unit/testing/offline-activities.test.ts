@@ -9,10 +9,9 @@ function shopOf() {
     prefix: "shops/",
     initial: { last: "", paid: [] as number[], failures: [] as ActivityFailure[] },
     methods: {
-      charge: method(
-        [Integer],
-        (shop, step, cents) => void (shop.last = step.start("charge", cents)),
-      ),
+      charge: method([Integer], (shop, step, cents) => {
+        shop.last = step.start("charge", cents);
+      }),
       mail: method([Integer], (shop, step, count) => {
         for (let i = 0; i < count; i++) shop.last = step.start("mail");
       }),

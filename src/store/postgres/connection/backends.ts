@@ -3,7 +3,7 @@ import type { Connection } from "./connection.ts";
 import { asLogin } from "./login-rights.ts";
 
 /** The activity of a connection's backend. `idle` also stands for a backend that is gone. */
-export type Activity = "idle" | "running" | "awaits-replica";
+export type BackendActivity = "idle" | "running" | "awaits-replica";
 
 interface Backend {
   readonly pid: number;
@@ -40,7 +40,7 @@ export class Backends {
     );
   }
 
-  activityOf(connection: Connection): Activity {
+  activityOf(connection: Connection): BackendActivity {
     const own = this.#of(connection);
     if (own.some(({ wait }) => wait === "SyncRep")) return "awaits-replica";
     return own.some(({ is_active, wait }) => is_active && wait !== "ClientRead")

@@ -2,7 +2,7 @@ import { HedgerowError, messageOf } from "../../../errors.ts";
 import { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { Clock, Timer } from "../../../runtime/runtime.ts";
-import { type Activity, Backends } from "./backends.ts";
+import { type BackendActivity, Backends } from "./backends.ts";
 import type { Connection } from "./connection.ts";
 import type { Connector } from "./connector.ts";
 import {
@@ -482,7 +482,7 @@ export class ConnectionPool {
    * Decides on an overdue statement. `activity` is null if the server does not report it: a read is then sent again,
    * and so is a write that has skipped its connection's check. Other writes wait until their deadlines.
    */
-  #handleOverdue(checkout: Checkout, activity: Activity | null, isReceived: boolean): void {
+  #handleOverdue(checkout: Checkout, activity: BackendActivity | null, isReceived: boolean): void {
     const now = this.#clock.now();
     this.#postpone(checkout);
     if (activity === "awaits-replica") return;

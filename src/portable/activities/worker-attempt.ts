@@ -14,7 +14,7 @@ import type { HandlerPacer } from "../messages/handler-pacer.ts";
 import type { FieldWarnings } from "../values/field-warnings.ts";
 import type { AttemptLock, GrantedLock, KeepLock } from "./activity-port.ts";
 import type { CheckedActivity } from "./checked-activities.ts";
-import type { AttemptOutcome } from "./outcome-sender.ts";
+import type { ReportedOutcome } from "./outcome-sender.ts";
 
 /** Milliseconds that an attempt waits for its handler after a signal other than a cancellation, and the same in a close. */
 const LINGER_MS = 5_000;
@@ -22,9 +22,9 @@ export const CLOSE_LINGER_MS = 1_000;
 /** Maximum characters of a handler's error. The node stores no more. */
 const MAX_FAILURE_CHARACTERS = 500;
 
-export const REFUSED: AttemptOutcome = { case: "refused", value: true };
-const INTERRUPTED: AttemptOutcome = { case: "interrupted", value: true };
-const CRASHED: AttemptOutcome = { case: "crashed", value: true };
+export const REFUSED: ReportedOutcome = { case: "refused", value: true };
+const INTERRUPTED: ReportedOutcome = { case: "interrupted", value: true };
+const CRASHED: ReportedOutcome = { case: "crashed", value: true };
 
 /** An activity that this process declares. */
 export interface OfferedActivity {
@@ -46,14 +46,14 @@ export interface AttemptContext {
 }
 
 /** One attempt in this process. It signals the handler, and decides the outcome by the table in actors/activities/DESIGN.md. */
-export class RunningAttempt {
+export class WorkerAttempt {
   readonly lock: AttemptLock;
   readonly #fence: Activity["fence"];
   readonly #controller = new AbortController();
   readonly #timers: Timer[] = [];
   #phase: "waiting" | "running" | "ended" = "waiting";
   /** The outcome that the first signal has decided. A cancellation decides none. */
-  #decided: AttemptOutcome | null = null;
+  #decided: ReportedOutcome | null = null;
 
   /** `onEnded` is called once, and may come before the handler's end. */
   constructor(
@@ -61,7 +61,7 @@ export class RunningAttempt {
     private readonly offered: OfferedActivity,
     private readonly attempt: ActivityAttempt,
     granted: Omit<GrantedLock, "onLost">,
-    private readonly onEnded: (outcome: AttemptOutcome) => void,
+    private readonly onEnded: (outcome: ReportedOutcome) => void,
   ) {
     this.#fence = granted.fence;
     this.lock = context.keepLock({
@@ -96,7 +96,7 @@ export class RunningAttempt {
       this.#controller.abort(new HedgerowError("canceled", "the activity was canceled"));
   }
 
-  /** Called when the process begins to close. */
+  /** Ends an attempt whose handler still waits for its start. */
   refuseUnlessBegun(): void {
     if (this.#phase === "waiting") this.#end(REFUSED);
   }
@@ -122,7 +122,7 @@ export class RunningAttempt {
     return runHandler(traceparent, () => declared.run(activity, input));
   }
 
-  #outcomeOfThrow(thrown: unknown): AttemptOutcome {
+  #outcomeOfThrow(thrown: unknown): ReportedOutcome {
     const { signal } = this.#controller;
     const rejection = rejectionIn(thrown);
     // A handler that obeys its signal has not failed.
@@ -156,8 +156,9 @@ export class RunningAttempt {
     this.#signal(reason, blockedMs > 0 ? CRASHED : INTERRUPTED, LINGER_MS);
   }
 
-  #signal(reason: HedgerowError, outcome: AttemptOutcome, lingerMs: number): void {
-    if (this.#phase !== "running") return this.#end(REFUSED);
+  #signal(reason: HedgerowError, outcome: ReportedOutcome, lingerMs: number): void {
+    this.refuseUnlessBegun();
+    if (this.#phase === "ended") return;
     const giveUp = () => {
       this.#warn(
         "an activity still runs after its signal has aborted: end it when the signal aborts",
@@ -171,7 +172,7 @@ export class RunningAttempt {
     this.#controller.abort(reason);
   }
 
-  #end(outcome: AttemptOutcome): void {
+  #end(outcome: ReportedOutcome): void {
     if (this.#phase === "ended") return;
     this.#phase = "ended";
     for (const timer of this.#timers) timer.cancel();
@@ -190,6 +191,6 @@ export class RunningAttempt {
   }
 }
 
-function failureOf(thrown: unknown): AttemptOutcome {
+function failureOf(thrown: unknown): ReportedOutcome {
   return { case: "failure", value: truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS) };
 }

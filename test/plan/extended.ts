@@ -196,7 +196,7 @@ const GATE: Readonly<Record<string, Part>> = {
         "simulation",
         "slow/burst",
         "slow/{cluster,attach,cuts,erasure,feeds,ledgers,moves,postgres,schedules,states,topics,troubled-alarms}",
-        "slow/{activities,activity-controls,activity-cuts,worker-cuts,workers}",
+        "slow/{activities,activity-controls,worker-cuts,workers}",
         "late-requests",
         "pool",
       ),
@@ -337,6 +337,13 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     dependsOn: [ACTORS, ATTACHMENTS, inSource("keys store/postgres/keys")].flat(),
     lanes: 2,
     needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
+    isLong: true,
+  },
+  "activity-cuts": {
+    files: ["test/simulation/slow/activity-cuts.test.ts"],
+    dependsOn: inSource("actors/activities portable/activities"),
+    lanes: 1,
+    needs: [],
     isLong: true,
   },
   "starved-jobs": {

@@ -1,14 +1,16 @@
 import { spyOn } from "bun:test";
 import { activityNameOf, parseActivity } from "../../../src/actors/activities/stored-activity.ts";
+import { SEES_ALL } from "../../../src/actors/admin/cluster-steps.ts";
 import type { Activity } from "../../../src/api/activities.ts";
 import { HedgerowError } from "../../../src/errors.ts";
+import { ActivityAction } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { OwnerService } from "../../../src/gen/hedgerow/v1/owners_pb.ts";
 import { WorkerService } from "../../../src/gen/hedgerow/v1/workers_pb.ts";
 import { ACTIVITY_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import type { Core } from "../../../src/node/core.ts";
 import { type LogFields, type Logger, silentLogger } from "../../../src/observe/logger.ts";
 import * as web from "../../../src/runtime/web.ts";
-import { exists } from "../../kit/histories/table-history.ts";
+import { exists, type Version } from "../../kit/histories/table-history.ts";
 import { restartFailedNodes } from "../attach/restart-failed-nodes.ts";
 import { LEASE_MS } from "../scenarios/world.ts";
 import type { Fleet } from "../workers/faults.ts";
@@ -18,20 +20,23 @@ import { type ClusterOptions, isUp, SimulatedCluster } from "../world/cluster.ts
 import type { Prng } from "../world/prng.ts";
 import { ActivityWorker } from "./activity-worker.ts";
 import { activityViolations } from "./checks/activity-checks.ts";
+import { isStopped } from "./checks/activity-index.ts";
 import { isLeftover } from "./checks/row-checks.ts";
 import { type Conditions, EFFECTS, PREFIX } from "./history.ts";
 import { LibraryCluster } from "./library-cluster.ts";
 import { messageOf, type Order } from "./order-actor.ts";
 import { Recorder } from "./recorder.ts";
 
-/** Milliseconds between two looks at the rows in a quiet period. */
-const LOOK_MS = 500;
-/** Milliseconds in which each look must find a new commit, while anything is left. A lost request costs a step its timeout of 30 s. */
+/** Milliseconds between two reads of the rows in a quiet period. */
+const POLL_MS = 500;
+/** Milliseconds without a commit after which a quiet period ends. A lost request costs a step its timeout of 30 s. */
 const STALL_MS = 45_000;
 /** Maximum milliseconds of a quiet period. */
 const QUIET_MS = 300_000;
 /** A retry that is further ahead was stored by a node whose wall clock had jumped. */
 const FAR_AHEAD_MS = 20_000;
+/** The time of an alarm or a retry in its row. That of a marker has more digits. */
+const DUE_TIME = /"at":(\d{13})\b/g;
 
 export type WorldOptions = Pick<ClusterOptions, "nodes" | "postgres" | "drift" | "keepLines"> & {
   /** Whether the nodes run the handlers themselves. Default: workers do. */
@@ -123,10 +128,14 @@ export class ActivityWorld implements Fleet, Disposable {
   /** The write may reach its node long after its attempt has ended. */
   writeEffect(id: string, fence: Activity["fence"]): void {
     const prng = this.#prng;
-    this.cluster.scheduler.after(prng.between(0, prng.chance(0.2) ? 3 * LEASE_MS : 5), async () => {
+    const write = async () => {
       const written = this.anyCore?.log.put(EFFECTS + id, fence.token, { fence });
       if ((await this.tolerate(written))?.code === "fenced") this.fenced++;
-    });
+    };
+    this.cluster.scheduler.after(
+      prng.between(0, prng.chance(0.2) ? 3 * LEASE_MS : 5),
+      () => void write(),
+    );
   }
 
   /** Returns the call's error. Faults fail many calls, but none with an error that shows a bug. */
@@ -142,27 +151,20 @@ export class ActivityWorld implements Fleet, Disposable {
     }
   }
 
-  /** Passes time until nothing is left of any activity, or nothing happens any more. Cancels those that wait for an operator. */
+  /** Passes time until nothing is left of any activity, or nothing happens any more. */
   settle(): void {
     const { table } = this.recorder;
     const endsAt = this.now + QUIET_MS;
     while (this.now < Math.min(endsAt, (table.versions.at(-1)?.at ?? 0) + STALL_MS)) {
-      this.pass(LOOK_MS);
-      const newest = table.newest();
-      const hasAlarm = newest.some(
-        ({ key, value }) => !key.startsWith(PREFIX) && value.startsWith('{"later"'),
+      this.pass(POLL_MS);
+      const rows = table.newest().filter(exists);
+      const times = rows.flatMap(({ value }) =>
+        [...value.matchAll(DUE_TIME)].map(([, at]) => Number(at)),
       );
-      if (!hasAlarm && !newest.some(isLeftover) && this.recorder.heldLocks.length === 0) return;
-      let latestAt = 0;
-      for (const { key: row, value } of newest.filter(exists)) {
-        for (const [, at] of value.matchAll(/"at":(1\d{12})\b/g))
-          latestAt = Math.max(latestAt, Number(at));
-        const name = row.startsWith(ACTIVITY_ROWS) ? activityNameOf(row) : null;
-        const { at, running, outcome } = parseActivity(value);
-        if (name !== null && (at ?? running ?? outcome) === undefined)
-          this.place(name.key, { cancel: [name.id] });
-      }
-      this.#skipTo(latestAt);
+      if (times.length === 0 && !rows.some(isLeftover) && this.recorder.heldLocks.length === 0)
+        return;
+      for (const row of rows) if (row.key.startsWith(ACTIVITY_ROWS)) this.#resolveIfStopped(row);
+      this.#skipTo(Math.max(...times));
     }
   }
 
@@ -177,6 +179,18 @@ export class ActivityWorld implements Fleet, Disposable {
 
   [Symbol.dispose](): void {
     this.#ticks.mockRestore();
+  }
+
+  /** Cancels an activity that waits for an operator, or retries its `done` or `failed`. The checkers judge why it has stopped. */
+  #resolveIfStopped({ key, value }: Version): void {
+    const name = activityNameOf(key);
+    const activity = parseActivity(value);
+    if (name === null || !isStopped(activity)) return;
+    if (activity.outcome === undefined) this.place(name.key, { cancel: [name.id] });
+    else
+      void this.tolerate(
+        this.anyCore?.activityAdmin.change({ ...name, action: ActivityAction.RETRY }, SEES_ALL, {}),
+      );
   }
 
   #nextAddresses(): string[] {

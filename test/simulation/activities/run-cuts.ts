@@ -50,6 +50,7 @@ export function listActivityCuts(
   );
 }
 
+/** Runs the activities, with at most one fault, until all have ended. */
 export function runActivities(
   { order, cancelAfterMs }: CutActivities,
   cut: Cut | null,
@@ -81,7 +82,8 @@ export function runActivities(
   scheduler.runUntilDone(world.now + 10 * FAULT_MS.long, isCalm);
   world.settle();
   const conditions = cut === null ? uncutConditionsOf(order) : { ...cut.fault, hasFaults: true };
-  return { points, violations: world.violations(conditions), lines: trace.lines };
+  const history = world.recorder.history(conditions);
+  return { points, history, violations: world.violations(conditions), lines: trace.lines };
 }
 
 function uncutConditionsOf({ start = [] }: Order): Conditions {

@@ -1,7 +1,11 @@
 // A negative control for each promise of activities. Each breaks one rule of the product, in the smallest run that shows it.
+// The remaining checks get a history that is changed afterwards.
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { ACTIVITY_ROWS } from "../../../src/keys/read/prefix-rules.ts";
+import type { Version } from "../../kit/histories/table-history.ts";
 import { LONG } from "../../kit/long.ts";
 import * as broken from "../activities/broken-rules.ts";
+import { activityViolations } from "../activities/checks/activity-checks.ts";
 import {
   ATTEMPT_BEGINS,
   CUT_ACTIVITIES,
@@ -11,6 +15,7 @@ import {
   starting,
 } from "../activities/cut-activities.ts";
 import { CUT_FAULTS } from "../activities/cut-faults.ts";
+import { type ActivityHistory, type Attempt, PREFIX, type StepRun } from "../activities/history.ts";
 import type { Plan } from "../activities/order-actor.ts";
 import { runActivities } from "../activities/run-cuts.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -152,3 +157,70 @@ for (const [rule, breakRule, expected, activities, faultName] of CONTROLS) {
     );
   });
 }
+
+/** The history of an activity whose second attempt returns, with the parts that the changes need. */
+interface Parts {
+  readonly history: ActivityHistory;
+  readonly attempts: [Attempt, Attempt];
+  readonly done: StepRun;
+  /** The versions of the activity's row: waiting, running, retrying, running, ending and deleted. */
+  readonly rows: [Version, Version, Version, Version, Version, Version];
+  readonly states: [Version, Version];
+}
+
+const { assign } = Object;
+
+function withDeletedState({ history, states: [first] }: Parts, at: number): void {
+  const versions = history.versions.toSpliced(history.versions.indexOf(first) + 1, 0, {
+    ...first,
+    mark: "deleted",
+    at,
+  });
+  assign(history, { versions });
+}
+
+const CHANGES: [label: string, change: (parts: Parts) => unknown][] = [
+  ["started apart from its step", ({ rows }) => assign(rows[0], { commit: rows[0].commit + 1 })],
+  ["no stored attempt", ({ attempts }) => assign(attempts[1], { token: attempts[1].token + 1 })],
+  ["not counted", ({ attempts }) => assign(attempts[1], { number: 1 })],
+  ["ran after its end", ({ attempts }) => assign(attempts[0], { ending: "rejected" })],
+  [
+    "begun in a close",
+    ({ attempts }) => assign(attempts[1].worker, { closedAt: attempts[0].endedAt }),
+  ],
+  ["ran after its actor's deletion", (parts) => withDeletedState(parts, parts.attempts[0].endedAt)],
+  ["in another life", (parts) => withDeletedState(parts, parts.done.at)],
+  ["created again", (parts) => withDeletedState(parts, parts.done.at)],
+  ["lost state", (parts) => withDeletedState(parts, parts.done.at)],
+  ["result not stored first", ({ rows, done }) => assign(rows[4], { at: done.at + 1 })],
+  ["wrong result", ({ attempts }) => assign(attempts[1], { result: "another" })],
+  ["late step", ({ done }) => assign(done, { at: done.at + 2_000 })],
+  ["ended apart from its step", ({ rows }) => assign(rows[5], { commit: rows[5].commit + 1 })],
+  ["lost", ({ states }) => assign(states[1], { value: states[0].value })],
+  ["row created again", ({ rows }) => assign(rows[2], { mark: "deleted" })],
+  [
+    "failed without a cause",
+    ({ done }) =>
+      assign(done.ended as object, { failure: { reason: "exhausted", hasBegun: true } }),
+  ],
+  ["left behind", ({ history }) => assign(history, { heldLocks: ["a lock"] })],
+];
+
+test("control: the checkers find each change of a clean history", () => {
+  const clean = runActivities(RETRIED, null);
+  expect(clean.violations).toEqual([]);
+  const missed = CHANGES.filter(([label, change]) => {
+    const history = structuredClone(clean.history);
+    const versionsOf = (root: string) => history.versions.filter(({ key }) => key.startsWith(root));
+    const { attempts, steps } = history;
+    change({
+      history,
+      attempts,
+      done: steps[1],
+      rows: versionsOf(ACTIVITY_ROWS),
+      states: versionsOf(PREFIX),
+    } as Parts);
+    return !activityViolations(history).some((violation) => violation.startsWith(`${label}:`));
+  });
+  expect(missed.map(([label]) => label)).toEqual([]);
+});

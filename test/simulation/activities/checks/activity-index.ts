@@ -25,7 +25,8 @@ export const NEVER: Moment = { commit: Infinity, at: Infinity };
 /** The time from an actor's first step to its deletion. */
 export interface Life {
   readonly key: string;
-  readonly firstStep: StepRun;
+  /** null if a deleted state was stored again. */
+  readonly firstStep: StepRun | null;
   end: Moment;
 }
 
@@ -92,6 +93,7 @@ export class ActivityIndex {
   /** The steps of one commit may delete an actor and create it again. The list of its steps then has another beginning. */
   #addStates(versions: readonly Version[]): void {
     const { steps } = this.history;
+    const seen = new Set<number>();
     let life: Life | null = null;
     let known: readonly number[] = [];
     for (const version of versions) {
@@ -102,9 +104,13 @@ export class ActivityIndex {
       }
       for (const number of numbers.slice(known.length)) {
         const step = steps[number] as StepRun;
-        if (life === null)
-          this.lives.push((life = { key: version.key, firstStep: step, end: NEVER }));
-        this.#addStep({ ...step, stored: version, life });
+        const isOld = seen.has(number);
+        if (life === null) {
+          life = { key: version.key, firstStep: isOld ? null : step, end: NEVER };
+          this.lives.push(life);
+        }
+        seen.add(number);
+        if (!isOld) this.#addStep({ ...step, stored: version, life });
       }
       known = numbers;
     }

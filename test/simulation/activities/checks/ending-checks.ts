@@ -14,8 +14,8 @@ import { hasFailed, hasTimedOut, nameOf } from "./attempt-checks.ts";
 export function* endingViolations(index: ActivityIndex): Generator<string> {
   const { conditions, steps, removals } = index.history;
   for (const { key, firstStep, end } of index.lives) {
-    if (firstStep.kind !== "call")
-      yield `created again: ${key}, by step ${firstStep.number} (${firstStep.kind})`;
+    if (firstStep?.kind !== "call")
+      yield `created again: ${key}, by ${firstStep?.kind ?? "its old state"}`;
     const isCause = (request: { key: string; at: number }) =>
       request.key === key && request.at <= end.at;
     const isAsked = removals.some(isCause) || steps.some((step) => step.deletes && isCause(step));

@@ -174,6 +174,19 @@ test("the attempts of a failed poll are taken back without a lease's delay, and 
   expect(story.row(id)?.begun).toBeUndefined();
 });
 
+test("an attempt that is stored after its worker's last poll has listed it as failed is taken back too", () => {
+  const story = new DispatchStory();
+  const [id = ""] = story.start(1);
+  story.pass(500);
+  story.cluster.storeFaults.lateMs = (_, what) => (what === "acquire" ? 200 : 0);
+  void story.poll({ sequence: 1 });
+  story.pass(100);
+  story.value(story.poll({ sequence: 2, failedSequences: [1], capacity: 0, waitMs: 0 }));
+  story.pass(500);
+  expect(story.row(id)).toContainKey("at");
+  expect(story.row(id)).not.toContainAnyKeys(["running", "attempts", "begun"]);
+});
+
 test("a failure is retried after its pause until the last attempt, and a repeated report changes nothing", () => {
   const story = new DispatchStory();
   const [id = ""] = story.start(1);

@@ -151,6 +151,9 @@ export class Dispatcher {
     const token = isGone ? before?.running?.token : undefined;
     const listsUntil = token === undefined ? null : runtime.clock.now() + leaseMs;
     this.#workers.onRunningChange(before, after, listsUntil);
+    // An attempt may be stored after the poll that lists it as failed, and a closing worker makes no further one.
+    const worker = after?.running && this.#workers.find(after.running.worker);
+    if (after && worker?.failedSequences.length) void this.#polls.takeBack(worker, [after]);
     if (before === undefined || token === undefined) return;
     locks.revoke(before, token).catch((error: unknown) => warn("revoke an activity's lock", error));
   }

@@ -12,6 +12,8 @@ export class KnownWorker {
   offers: ReadonlyMap<ActivityQueue, CheckedOffer> = new Map();
   /** The greatest `sequence` of its polls. */
   sequence = -1;
+  /** `failedSequences` of its newest poll. */
+  failedSequences: readonly number[] = [];
   /** Number of its polls in progress. */
   polls = 0;
   /** Lets its waiting poll check again whether it can respond. */

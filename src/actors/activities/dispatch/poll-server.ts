@@ -51,9 +51,10 @@ export class PollServer {
     worker.sequence = poll.sequence;
     worker.wake?.();
     worker.setOffers(this.#offersOf(poll));
+    worker.failedSequences = poll.failedSequences;
     worker.polls++;
     try {
-      if (poll.failedSequences.length > 0) void this.#takeBack(worker, poll.failedSequences);
+      if (poll.failedSequences.length > 0) void this.takeBack(worker, worker.running.keys());
       if (worker.alone !== null) await this.#checkAloneTime(worker, arrivedAt);
       const begun = await this.#awaitAttempts(worker, poll, arrivedAt, call.signal);
       worker.hasEnded = false;
@@ -153,12 +154,12 @@ export class PollServer {
     return new Map(served.map((offer) => [table.queueOf(offer.prefix, offer.name), offer]));
   }
 
-  /** Undoes the attempts of polls whose responses the worker has not got. Never rejects: the next poll lists them again. */
-  async #takeBack(worker: KnownWorker, sequences: readonly number[]): Promise<void> {
+  /** Undoes those of the attempts whose polls the worker has listed as failed. Never rejects: the next poll lists them again. */
+  async takeBack(worker: KnownWorker, attempts: Iterable<TrackedActivity>): Promise<void> {
     const { table, recorder, warn } = this.options;
-    const lost = [...worker.running.keys()].filter(
+    const lost = [...attempts].filter(
       ({ queue, running }) =>
-        worker.offers.has(queue) && sequences.includes(running?.sequence ?? 0),
+        worker.offers.has(queue) && worker.failedSequences.includes(running?.sequence ?? 0),
     );
     const takeBack = async (activity: TrackedActivity) => {
       const attempt = attemptOf(activity, activity.running?.token ?? "");

@@ -20,6 +20,10 @@ export class WorkerTable {
     return this.#byId.values();
   }
 
+  find(id: string): KnownWorker | undefined {
+    return this.#byId.get(id);
+  }
+
   /** Throws `overloaded`. */
   ofPoll(id: string): KnownWorker {
     if (this.#byId.size < MAX_WORKERS || this.#byId.has(id)) return this.#of(id);

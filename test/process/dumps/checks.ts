@@ -154,6 +154,16 @@ export const CHECKS = {
     expect(await stateOf<Reminder>(node, "reminders/later")).toMatchObject({ calls: 1 });
   },
 
+  async activities({ node }) {
+    const unfinished = async () => (await node.list({ ...CALL, prefix: "__activities/" })).entries;
+    await until("the activities end", async () => (await unfinished()).length === 0);
+    expect((await stateOf<{ done: string[] }>(node, "chats/1"))?.done.sort()).toEqual([
+      "ending broken",
+      "retrying repaired",
+      "running repaired",
+    ]);
+  },
+
   async keptHistory({ node, run, dump, databaseUrl }) {
     expect(await run("states")).toMatch(/^plans\/ +30d$/m);
     if (dump.store !== "postgres") return;
@@ -207,6 +217,7 @@ const FEATURES: Record<CheckName, Feature> = {
   stateVersions: "stateVersions",
   namedAlarms: "namedAlarms",
   ids: "ids",
+  activities: "activities",
   keptHistory: "keptHistory",
   queuedCalls: "queuedCalls",
 };

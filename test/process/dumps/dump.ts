@@ -22,6 +22,7 @@ const SINCE = {
   ids: "0.8.0",
   keptHistory: "0.9.0",
   queuedCalls: "0.10.0",
+  activities: "0.12.0",
 } as const;
 
 export type Feature = keyof typeof SINCE;

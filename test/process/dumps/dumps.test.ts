@@ -43,7 +43,7 @@ test.concurrent.each(VERSIONS.filter((version) => hasFeature(version, "exports")
       livingKeys(observed, "keys/").map((key) => [key, `${observed.histories[key]?.[0]?.value}`]),
     );
     expect(entries.filter(({ ttlMs }) => ttlMs)).toMatchObject([{ key: "keys/lasting" }]);
-    for (const name of ["states", "stateVersions", "namedAlarms", "ids"] as const)
+    for (const name of ["states", "stateVersions", "namedAlarms", "ids", "activities"] as const)
       if (hasFeature(version, name)) await CHECKS[name](opened);
   },
   TIMEOUT_MS,
@@ -63,6 +63,7 @@ describeWithPostgres("negative controls", () => {
     ["keptHistory", "setting/state-history/"],
     ["queuedCalls", "too_low"],
   ];
+  if (hasFeature(LAST_VERSION, "activities")) LOSSES.push(["activities", "'__activities/chats/"]);
   test.concurrent.each(LOSSES)(
     "the check of %s fails without the rows that have %s",
     async (name, text) => {

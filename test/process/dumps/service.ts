@@ -37,12 +37,16 @@ export function handlersOf(
     ...(hasFeature(version, "stateVersions") && { "versioned/": versionedCart(condition) }),
     ...(hasFeature(version, "namedAlarms") && { "reminders/": reminder(hedgerow, condition) }),
   };
+  const actors = [
+    ...(hasFeature(version, "queuedCalls") ? [account(hedgerow, condition)] : []),
+    ...(hasFeature(version, "activities") ? [chat(hedgerow, condition)] : []),
+  ];
   return {
     ...(hasFeature(version, "shards") && {
       onKey: (_data, { name, token }) => JSON.stringify({ name, token }),
     }),
     ...(hasFeature(version, "states") && { keyStates }),
-    ...(hasFeature(version, "queuedCalls") && { actors: [account(hedgerow, condition)] }),
+    ...(hasFeature(version, "queuedCalls") && { actors }),
   };
 }
 
@@ -124,6 +128,32 @@ function account(
     prefix: "accounts/",
     initial,
     methods: condition === "broken" ? { pay } : { pay, refund },
+  });
+}
+
+/** Until it is repaired, an activity stays in the phase with which its input begins. `done` stores that word, and who has run it. */
+function chat({ actor, method }: Library, condition: Condition): library.Actors[number] {
+  const isBroken = condition === "broken";
+  return actor({
+    prefix: "chats/",
+    initial: { done: [] as string[] },
+    methods: { ask: method([String], (_, step, text) => void step.start("reply", text)) },
+    activities: {
+      reply: {
+        input: String,
+        result: String,
+        async run(_, text) {
+          const phase = text.trim();
+          if (isBroken && phase === "retrying") throw new Error("the model is down");
+          if (isBroken && phase === "running") await new Promise(() => {});
+          return `${phase} ${condition}`;
+        },
+        done({ done }, _step, result) {
+          if (isBroken) throw new Error("the step is broken");
+          done.push(result);
+        },
+      },
+    },
   });
 }
 

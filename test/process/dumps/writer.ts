@@ -54,6 +54,7 @@ if (has("queuedCalls") && isPostgres) await writeQueuedCalls();
 if (has("schedules")) await writeSchedules();
 if (has("states")) await writeStates();
 if (has("namedAlarms")) await writeNamedAlarmsAndIds();
+if (has("activities")) await writeActivities();
 // An export has the same format on each store.
 const exported =
   has("exports") && isPostgres ? await command(`export --server http://${http}`) : undefined;
@@ -150,6 +151,16 @@ async function writeNamedAlarmsAndIds(): Promise<void> {
   observed.namedAlarmTime = await send(node, "reminders/later", "when");
   await send(node, "reminders/due", "0");
   await untilStored("__timers/reminders/due", "the mail server is down");
+}
+
+async function writeActivities(): Promise<void> {
+  // The padding gives an input a row of its own.
+  for (const text of ["ending", "retrying", "running".padEnd(2_000)])
+    await send(node, "chats/1", JSON.stringify({ method: "ask", args: [text] }));
+  await until("each activity is in its phase", async () => {
+    const { activities } = await node.inspectActor("chats/1");
+    return String(activities.map(({ phase }) => phase).sort()) === "ending,retrying,running";
+  });
 }
 
 async function untilStored(key: string, text: string): Promise<void> {

@@ -1,8 +1,18 @@
-// Nodes on a restored or copied database, with a due alarm, a queued call and two due cron jobs.
+// Nodes on a restored or copied database, with a due alarm, two activities, a queued call and two due cron jobs.
 import { expect, test } from "bun:test";
-import { connect } from "../../../../../src/client/node.ts";
+import { actor, connect, method } from "../../../../../src/client/node.ts";
 import { silentLogger } from "../../../../../src/observe/logger.ts";
-import { ALARM_ROWS } from "../../../../../src/actors/alarms/stored-alarm.ts";
+import { withMarker } from "../../../../../src/actors/activities/activity-marker.ts";
+import {
+  activityRowOf,
+  endedActivity,
+  formatActivity,
+} from "../../../../../src/actors/activities/stored-activity.ts";
+import {
+  ALARM_ROWS,
+  formatNamedAlarms,
+  NAMED_ALARM_ROWS,
+} from "../../../../../src/actors/alarms/stored-alarm.ts";
 import { atEnd, temporaryFolder } from "../../../../kit/at-end.ts";
 import { cli } from "../../../../kit/cli/cli-kit.ts";
 import { INBOX, inboxDatabase } from "../../../../kit/postgres/inbox-database.ts";
@@ -14,14 +24,29 @@ import { SHORT_LEASE, startNode, urlOf } from "../../../node/postgres/kit.ts";
 import { lists, outlivingNodes } from "./kit.ts";
 
 const RELEASE = "`hedgerow restore release`";
-const ALL_WORK = ["alarm", "client's job", "library's job", "queued call"];
+const ALL_WORK = ["activity", "alarm", "client's job", "done", "library's job", "queued call"];
 
 /** Starts a node whose handlers and jobs add their names to `ran`. */
 async function startService(store: string, ran: Set<string>) {
   const onAlarm = () => void ran.add("alarm");
   const actors = { ...lists((item) => item === "queued call" && ran.add(item)), onAlarm };
   const http = { listen: "127.0.0.1:0" };
-  const options = { ...SHORT_LEASE, shards: 3, keyStates: { "lists/": actors }, http };
+  const Chat = actor({
+    prefix: "chats/",
+    initial: {},
+    methods: { ping: method([], () => {}) },
+    activities: {
+      waiting: { run: () => void ran.add("activity") },
+      ending: { run() {}, done: () => void ran.add("done") },
+    },
+  });
+  const options = {
+    ...SHORT_LEASE,
+    shards: 3,
+    keyStates: { "lists/": actors },
+    actors: [Chat],
+    http,
+  };
   const { node, log } = await startNode(store, options);
   const url = node.httpUrl as string;
   const client = connect(url, { logger: silentLogger, timeoutMs: 60_000 });
@@ -34,6 +59,24 @@ async function startService(store: string, ran: Set<string>) {
   return { node, url, client, log, stop, metric };
 }
 
+/** An actor with an activity that waits for its attempt, and one that waits for `done`. */
+function activityRows(): { key: string; value: string }[] {
+  const started = { life: "a", startedAt: 1, input: "null", at: 1 };
+  const activities = [
+    { ...started, name: "waiting" },
+    endedActivity({ ...started, name: "ending" }, { kind: "result", result: "null" }, 1),
+  ];
+  const marker = withMarker(null, { life: "a", count: activities.length }) ?? new Map();
+  return [
+    { key: "chats/1", value: "{}" },
+    { key: `${NAMED_ALARM_ROWS}chats/1`, value: formatNamedAlarms(marker) },
+    ...activities.map((activity) => ({
+      key: activityRowOf({ key: "chats/1", id: crypto.randomUUID() }),
+      value: formatActivity(activity),
+    })),
+  ];
+}
+
 /** Leaves the work in a database on which no node runs. */
 async function storeWork(server: PostgresServer): Promise<string> {
   const database = await inboxDatabase(server);
@@ -41,10 +84,11 @@ async function storeWork(server: PostgresServer): Promise<string> {
   const { node } = await startNode(database.url, {
     ...SHORT_LEASE,
     shards: 3,
-    statePrefixes: ["lists/"],
+    statePrefixes: ["chats/", "lists/"],
   });
   await node.put("lists/due", JSON.stringify({ items: [] }));
   await node.put(`${ALARM_ROWS}lists/due`, JSON.stringify({ at: Date.now() - 60_000 }));
+  await node.transaction({ put: activityRows() });
   await node.stop();
   await database.queue("lists/queued", '"queued call"');
   await database.owner(`UPDATE ${INBOX} SET queued_at = queued_at - interval '1 minute'`);

@@ -22,7 +22,7 @@ export async function buildDrivers(
 /** Builds the release's own drivers of a trial with the release's clients, in subfolders of `folder`. */
 export async function releasedDrivers(
   release: Release,
-  trial: "client-trial" | "attach-trial" | "state-trial",
+  trial: "client-trial" | "attach-trial" | "state-trial" | "ledger-trial",
   folder: string,
 ): Promise<DriverCommand[]> {
   const root = join(folder, release.name);
@@ -30,13 +30,17 @@ export async function releasedDrivers(
   const source = (file: string) => join(root, "test/interop", trial, file);
   const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
   const python = ["env", sources, await installPythonClient()];
+  const pythonWith = (style: string) =>
+    trial === "ledger-trial"
+      ? [...python, source("driver.py"), style]
+      : [...python, source(`driver_${style}.py`)];
   const goClient = { name: release.name, folder: join(root, "clients/go") };
   return buildDrivers(
     {
       // Node resolves "hedgerow/client" by the nearest package.json, which is the release's.
       Node: async () => ["node", source("driver.mjs")],
-      "Python with threads": async () => [...python, source("driver_threads.py")],
-      "Python with asyncio": async () => [...python, source("driver_asyncio.py")],
+      "Python with threads": async () => pythonWith("threads"),
+      "Python with asyncio": async () => pythonWith("asyncio"),
       Go: async () => [await buildGoProgram(source("driver.go"), goClient)],
     },
     folder,

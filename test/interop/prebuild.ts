@@ -7,6 +7,7 @@ import { inFolder } from "../kit/cli/process-kit.ts";
 import { PYTHON_TOOL } from "../kit/python.ts";
 import { LAST_RELEASE, UNSUPPORTED_RELEASE } from "../kit/released.ts";
 import { preparePrograms } from "../values/programs.ts";
+import { ACTIVITY_DRIVERS } from "./activity-trial/drivers.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
@@ -32,6 +33,7 @@ await Promise.all([LAST_RELEASE.binary(), LAST_RELEASE.library(), UNSUPPORTED_RE
 
 const drivers = [
   DRIVERS,
+  ACTIVITY_DRIVERS,
   ATTACHED_DRIVERS,
   BULK_DRIVERS,
   COUNTER_DRIVERS,

@@ -73,7 +73,7 @@ const SIMULATIONS = [
 /** Each of these runs several clusters with leases of 2 s, which make no progress with a tenth of a core each. */
 const TRIALS = inFolder(
   "interop",
-  "{client,attach,worker}-trial",
+  "{activity,client,attach,worker}-trial",
   "attach-controls",
   "manual-proxies",
   "worker-addresses",

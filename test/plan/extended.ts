@@ -339,6 +339,13 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
     isLong: true,
   },
+  activities: {
+    files: ["test/interop/activity-trial.test.ts"],
+    dependsOn: [ACTORS, ATTACHMENTS, CLAIMS].flat(),
+    lanes: 1,
+    needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
+    isLong: true,
+  },
   "activity-cuts": {
     files: ["test/simulation/slow/activity-cuts.test.ts"],
     dependsOn: inSource("actors/activities portable/activities"),

@@ -1,7 +1,7 @@
 // The leader's side of activities, against workers that speak the plain protocol, and rows that the test writes.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
-import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
+import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import type { Activities } from "../../../src/actors/activities/activities.ts";
 import { ActivityRows } from "../../../src/actors/activities/activity-rows.ts";
 import { ActivityTable } from "../../../src/actors/activities/dispatch/activity-table.ts";
@@ -25,6 +25,15 @@ setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 const ATTEMPT_LEASE_MS = 4 * LEASE_MS;
 const KEY = "games/1";
 type Outcome = FinishedAttempt["outcome"];
+
+interface PollOptions {
+  readonly worker?: string;
+  readonly capacity?: number;
+  readonly waitMs?: number;
+  readonly attempts?: number;
+  readonly failedSequences?: number[];
+  readonly knownCanceled?: string[];
+}
 
 function idOf(number: number): string {
   return `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
@@ -62,15 +71,7 @@ class DispatchStory extends AlarmStory {
     return ids;
   }
 
-  poll(
-    {
-      worker = "w",
-      capacity = 100,
-      waitMs = 5_000,
-      attempts = undefined as number | undefined,
-      ...rest
-    } = {} as Record<string, any>,
-  ) {
+  poll({ worker = "w", capacity = 100, waitMs = 5_000, attempts, ...rest }: PollOptions = {}) {
     const offers = [{ prefix: "games/", handler: { name: "mail", attempts }, capacity }];
     const request = {
       worker,
@@ -83,7 +84,7 @@ class DispatchStory extends AlarmStory {
   }
 
   /** Polls until the worker has an attempt. */
-  take(options: Record<string, unknown> = {}, withinMs = 60_000): ActivityAttempt {
+  take(options: PollOptions = {}, withinMs = 60_000): ActivityAttempt {
     for (const end = this.now + withinMs; this.now < end;) {
       const [attempt] = this.value(this.poll({ capacity: 1, ...options })).attempts;
       if (attempt !== undefined) return attempt;
@@ -116,7 +117,7 @@ test("a waiting poll gets a new activity at once, with a lease that counts from 
   const { attempts, heldFor } = story.value(polled);
   expect(story.now - startedAt).toBeLessThan(200);
   expect(attempts).toMatchObject([{ id, key: KEY, input: "1", attempt: 1 }]);
-  const leftMs = sentAt + durationMs(heldFor!) - story.now;
+  const leftMs = sentAt + durationMs(heldFor as Duration) - story.now;
   expect(leftMs).toBeGreaterThan(0.75 * ATTEMPT_LEASE_MS);
   expect(leftMs).toBeLessThan(0.9 * ATTEMPT_LEASE_MS);
 });
@@ -130,7 +131,7 @@ test("a poll gets no more than its capacity, and returns when a full name's atte
   const polled = story.poll({ capacity: 0 });
   story.pass(500);
   const finishedAt = story.now;
-  story.finish(attempts[0]!, { case: "failure", value: "no ink" });
+  story.finish(attempts[0] as ActivityAttempt, { case: "failure", value: "no ink" });
   expect(story.value(polled).attempts).toEqual([]);
   expect(story.now - finishedAt).toBeLessThan(500);
 });
@@ -167,10 +168,10 @@ test("the attempts of a failed poll are taken back without a lease's delay, and 
   const story = new DispatchStory();
   const [id = ""] = story.start(1);
   const lost = story.take();
-  const { sequence } = story.row(id)!.running!;
+  const sequence = story.row(id)?.running?.sequence ?? 0;
   const next = story.take({ failedSequences: [sequence] }, 1_000);
   expect(next.attempt).toBe(1);
-  expect(BigInt(next.fence!.token)).toBeGreaterThan(BigInt(lost.fence!.token));
+  expect(Number(next.fence?.token)).toBeGreaterThan(Number(lost.fence?.token));
   expect(story.row(id)?.begun).toBeUndefined();
 });
 
@@ -270,7 +271,7 @@ test("deleting the actor purges its activities, and signals and fences the runni
   expect(story.value(polled).canceled).toEqual([`${attempt.fence?.token} ${attempt.id}`]);
   story.pass(500);
   expect(ids.map((id) => story.row(id))).toEqual([undefined, undefined, undefined]);
-  const fenced = story.node.log.put("other", "late", { fence: attempt.fence! });
+  const fenced = story.node.log.put("other", "late", { fence: attempt.fence });
   expect(story.outcome(fenced).error).toMatchObject({ code: "fenced" });
 });
 
@@ -286,10 +287,10 @@ test("an activity that an import holds neither begins nor is purged before its t
   const story = new DispatchStory();
   const heldUntil = Math.ceil(story.wallMs) + 8_000;
   const [early = ""] = story.start(1, { life: "imported", heldUntil }, "games/2");
-  const [id] = story.start(1, { heldUntil });
+  const [id = ""] = story.start(1, { heldUntil });
   expect(story.value(story.poll()).attempts).toEqual([]);
   expect(story.row(early, "games/2")).toBeDefined();
-  expect(story.take().id).toBe(id!);
+  expect(story.take().id).toBe(id);
 });
 
 test("the counts tell activities without a worker from those whose workers are full", () => {

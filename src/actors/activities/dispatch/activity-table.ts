@@ -239,7 +239,10 @@ export class ActivityTable {
   }
 
   #schedule(activity: TrackedActivity, at: number): void {
-    if (at <= this.options.clock.now()) return this.#makeDue(activity);
+    if (at <= this.options.clock.now()) {
+      this.#makeDue(activity);
+      return;
+    }
     activity.stage = "sleeping";
     activity.checkAt = at;
     this.#sleeping.add(activity);

@@ -96,6 +96,13 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "rpc/foreign-parts.ts": "only finds parts of an error's text, which cannot fail",
   "tls/file-credentials.ts": "files.test.ts",
   "tls/pem.ts": "files.test.ts",
+  "actors/activities/activity-marker.ts": "rows-activities.test.ts",
+  "actors/activities/worker-requests.ts": "rows-activities.test.ts",
+  "actors/activities/owner/activity-change.ts":
+    "parses an input only to check it, and fails the step",
+  "portable/activities/checked-activities.ts":
+    "parses an input or a result, and a failure fails its handler",
+  "testing/memory-activities.ts": "parses JSON that it has just encoded",
   "actors/workers/prefix-workers.ts": "worker-routes.test.ts",
   "rpc/message-wire.ts": "plain-codec.test.ts",
   "rpc/proxy-error.ts": "client-answers.test.ts",

@@ -194,14 +194,15 @@ function isActivity(fields: Fields): boolean {
   );
 }
 
-function isHeldAttempt({ token, worker, process, sequence, since, policy }: Fields): boolean {
-  const { firstPauseMs, longestPauseMs } = (policy ?? {}) as Fields;
+function isHeldAttempt(fields: Fields): boolean {
+  const { token, worker, process, sequence, since, policy, aloneMs = 0 } = fields;
+  const { firstPauseMs, longestPauseMs, attempts = 1 } = (policy ?? {}) as Fields;
   return (
     [token, worker, process].every(isText) &&
     /^\d{1,16}$/.test(token as string) &&
     isTime(since) &&
-    typeof sequence === "number" &&
-    [firstPauseMs, longestPauseMs].every(isCount)
+    [sequence, aloneMs].every(Number.isFinite) &&
+    [firstPauseMs, longestPauseMs, attempts].every(isCount)
   );
 }
 

@@ -31,6 +31,7 @@ interface PollOptions {
   readonly capacity?: number;
   readonly waitMs?: number;
   readonly attempts?: number;
+  readonly sequence?: number;
   readonly failedSequences?: number[];
   readonly knownCanceled?: string[];
 }

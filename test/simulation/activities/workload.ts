@@ -12,11 +12,6 @@ import type { Order, Plan } from "./order-actor.ts";
 
 export const KEYS: readonly string[] = Array.from({ length: 24 }, (_, n) => PREFIX + n);
 const CALLS_PER_OPERATION = 6;
-const ACTIONS = {
-  retry: ActivityAction.RETRY,
-  cancel: ActivityAction.CANCEL,
-  discard: ActivityAction.DISCARD,
-} as const;
 
 /** Callers and operators who start, cancel and delete at random, through any node. */
 export class ActivityWorkload {
@@ -124,8 +119,12 @@ export class ActivityWorkload {
     const name = rows.length === 0 ? null : activityNameOf(prng.pick(rows).key);
     if (name === null || !KEYS.includes(name.key)) return;
     recorder.changes.push({ id: name.id, action, at });
-    return await core.activityAdmin.change({ ...name, action: ACTIONS[action] }, SEES_ALL, {
-      timeoutMs: 5_000,
-    });
+    return await core.activityAdmin.change(
+      { ...name, action: ActivityAction[action.toUpperCase() as Uppercase<typeof action>] },
+      SEES_ALL,
+      {
+        timeoutMs: 5_000,
+      },
+    );
   }
 }

@@ -147,7 +147,10 @@ export class ActivityImporter {
 
   async #recordUnwritten(planned: PlannedKey, rows: string[]): Promise<void> {
     const { client, dryRun, journal, onHeld, onOutcome } = this.options;
-    if (planned.outcome === "expired") return rows.forEach(() => onOutcome("expired"));
+    if (planned.outcome === "expired") {
+      for (const _ of rows) onOutcome("expired");
+      return;
+    }
     const wasImported = rows.length > 0 && journal.wasImported(planned);
     while (rows.length > 0) {
       const entries = rows.splice(0, BATCH_ACTIVITIES).map((row) => this.#entry(row));

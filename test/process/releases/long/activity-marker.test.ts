@@ -17,7 +17,7 @@ test("each client of the last release sets, cancels and fires named alarms besid
   const flags = ["--workers", "--shards", "3", "--state-prefix", "ledgers/"];
   const { url } = await serve(folder, flags, [await LAST_RELEASE.binary()]);
   await using cluster = connect(url, { timeoutMs: 60_000 });
-  const valueOf = async (key: string) => (await cluster.getEntry(key))?.value;
+  const read = async (key: string) => (await cluster.getEntry(key))?.value;
   for (const [name, command] of await releasedDrivers(LAST_RELEASE, "ledger-trial", folder)) {
     const [key, row] = [`ledgers/${name}`, `__timers/ledgers/${name}`];
     await cluster.transaction({
@@ -36,8 +36,8 @@ test("each client of the last release sets, cancels and fires named alarms besid
       const request = { ledger: name, id: "", label: "call", ...order };
       expect(await service.call("Enter", request, 60_000), name).toMatchObject({ ok: true });
     }
-    await until(`the alarm of ${name} fires`, async () => (await valueOf(key))?.includes("remind"));
-    expect(await valueOf(row), name).toBe(MARKER);
+    await until(`the alarm of ${name} fires`, async () => (await read(key))?.includes("remind"));
+    expect(await read(row), name).toBe(MARKER);
     service.signal("SIGTERM");
     expect(await service.exited(), service.report).toBe(0);
   }

@@ -44,7 +44,7 @@ const KUBERNETES = [
   ...inFolder("repo/docs", "without-kubernetes/*"),
 ];
 const PODS = "test/pods/*.test.ts";
-const WORKERS_IN_PODS = "test/pods/workers.test.ts";
+const WORKERS_IN_PODS = inFolder("pods", "workers", "activities");
 const RELEASE_FILES = ["test/release/*.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
 const SLOW_PROCESSES = inFolder(
@@ -275,7 +275,7 @@ const GATE: Readonly<Record<string, Part>> = {
     isTimed: true,
   },
   "worker-pods": {
-    files: [WORKERS_IN_PODS],
+    files: WORKERS_IN_PODS,
     wholeFiles: ALL_FILES,
     lanes: 1,
     needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
@@ -450,7 +450,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   },
   pods: {
     files: [PODS],
-    except: [WORKERS_IN_PODS],
+    except: WORKERS_IN_PODS,
     wholeFiles: ALL_FILES,
     dependsOn: [
       MANIFESTS,

@@ -91,6 +91,12 @@ export class Namespace implements AsyncDisposable {
     }));
   }
 
+  /** The time at which a terminating pod was deleted, rounded down to a second. */
+  async deletionTimeOf(pod: string): Promise<number> {
+    const { metadata } = JSON.parse(await this.kubectl("get", "pod", pod, "-o", "json"));
+    return Date.parse(metadata.deletionTimestamp) - metadata.deletionGracePeriodSeconds * 1_000;
+  }
+
   /** Sends a signal to the first process of the pod's first container. */
   async signal({ name }: Pod, signal: NodeJS.Signals): Promise<void> {
     const path = "jsonpath={.status.containerStatuses[0].containerID}";

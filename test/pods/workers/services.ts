@@ -1,6 +1,7 @@
 // Two services with a worker in each language, deployed by the steps of the deploy guide.
 import { join } from "node:path";
 import { root } from "../../../scripts/bun.ts";
+import type { Image } from "../cluster/cluster.ts";
 import type { Namespace, Pod } from "../cluster/namespace.ts";
 import { bundle, copy, goProgram, imageOf, PYTHON, program } from "../images.ts";
 import { admitService, startClient } from "../manual-steps.ts";
@@ -8,7 +9,7 @@ import { CALLER } from "./history.ts";
 
 const SOURCES = "test/pods/workers";
 const PREFIXES = { billing: "subscriptions/", shop: "orders/" };
-const COMMANDS = {
+export const COMMANDS = {
   go: ["worker"],
   node: ["node", "/worker.mjs"],
   python: ["python", "/worker.py"],
@@ -28,14 +29,19 @@ const IMAGE = imageOf("workers", [
 ]);
 
 /** The billing example's Deployment, with one pod that runs the command. */
-async function deploymentOf(service: string, name: string, command: string[]): Promise<object> {
+export async function deploymentOf(
+  service: string,
+  name: string,
+  image: Image,
+  command: string[],
+): Promise<object> {
   const example = await Bun.file(join(root, "examples/subscriptions/deployment.yaml")).text();
   const [{ spec, ...deployment }] = Bun.YAML.parse(
     example.replace("billing-token", `${service}-token`),
   ) as [{ spec: { template: { spec: { containers: [object] } } } }];
   const labels = { [WORKERS]: name };
   const pod = spec.template.spec;
-  const containers = [{ ...pod.containers[0], image: IMAGE.name, command, envFrom: [] }];
+  const containers = [{ ...pod.containers[0], image: image.name, command, envFrom: [] }];
   const template = { metadata: { labels }, spec: { ...pod, containers } };
   return {
     ...deployment,
@@ -51,7 +57,7 @@ export async function deployServices(namespace: Namespace): Promise<void> {
     await admitService(namespace, service, prefix);
     for (const [language, command] of Object.entries(COMMANDS))
       await namespace.apply(
-        await deploymentOf(service, `${service}-${language}`, [...command, prefix]),
+        await deploymentOf(service, `${service}-${language}`, IMAGE, [...command, prefix]),
       );
     await namespace.untilRolledOut(WORKERS);
   }

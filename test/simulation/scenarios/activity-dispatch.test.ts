@@ -270,7 +270,11 @@ test("deleting the actor purges its activities, and signals and fences the runni
   const polled = story.poll({ capacity: 0 });
   story.value(story.node.log.writer.remove("delete", KEY));
   expect(story.value(polled).canceled).toEqual([`${attempt.fence?.token} ${attempt.id}`]);
-  story.pass(500);
+  const deletedAt = story.now;
+  story.value(
+    story.poll({ capacity: 0, knownCanceled: [`${attempt.fence?.token} ${attempt.id}`] }),
+  );
+  expect(story.now - deletedAt).toBeWithin(450, 1_000); // the handler's end frees capacity, and changes no row
   expect(ids.map((id) => story.row(id))).toEqual([undefined, undefined, undefined]);
   const fenced = story.node.log.put("other", "late", { fence: attempt.fence });
   expect(story.outcome(fenced).error).toMatchObject({ code: "fenced" });

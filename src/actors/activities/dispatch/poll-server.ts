@@ -17,6 +17,8 @@ import type { WorkerTable } from "./worker-table.ts";
 const MAX_BEGINNING_BYTES = 8 * MAX_RESPONSE_BYTES;
 /** Milliseconds after which a poll checks again while that limit is reached. */
 const FULL_PAUSE_MS = 20;
+/** Maximum wait of a poll with a full name and a canceled attempt. No row shows when the handler of a deleted activity ends. */
+const CANCELED_WAIT_MS = 500;
 /** The part of its wait that a worker may add to its lease. Its clock may be a tenth faster than this node's. */
 const CREDITED_SHARE = 0.9;
 
@@ -97,7 +99,10 @@ export class PollServer {
         checkAt = runtime.clock.now() + FULL_PAUSE_MS;
       }
       const now = runtime.clock.now();
-      const hasCancellation = worker.canceled(now).some((name) => !poll.knownCanceled.has(name));
+      const canceled = worker.canceled(now);
+      if (hasFullName && canceled.length > 0)
+        respondAt = Math.min(respondAt, arrivedAt + CANCELED_WAIT_MS);
+      const hasCancellation = canceled.some((name) => !poll.knownCanceled.has(name));
       if (hasCancellation || (hasFullName && worker.hasEnded) || now >= respondAt) return [];
       await this.#awaitWake(worker, Math.ceil(Math.min(respondAt, checkAt) - now), signal);
     }

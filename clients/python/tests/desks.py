@@ -3,22 +3,27 @@
 import asyncio
 import sys
 import threading
+import uuid
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from nodes import FULL_TOKEN, LONG
+import pytest
+from nodes import FULL_TOKEN, LONG, until
 
 import hedgerow
 
+type Worker = Callable[..., AbstractContextManager[Callable[[], None]]]
+
+FLAGS = ("--workers", "--state-prefix", "desks/")
 AsyncStep = hedgerow.Step[asyncio.Event]
 
 attempts: defaultdict[str, list[hedgerow.Activity[Any]]] = defaultdict(list)
 """The attempts that have begun in this process, by key."""
 gates: defaultdict[str, threading.Event] = defaultdict(threading.Event)
-"""The scripts `gate`, `call` and `hang` wait for their key's event."""
+"""Some scripts wait for their key's event."""
 
 
 def result_of(activity: hedgerow.Activity[Any], script: str) -> str:
@@ -43,6 +48,8 @@ class Ledger:
     ends: list[str] = field(default_factory=list)
 
     def add_result(self, result: str, activity: hedgerow.EndedActivity[str]) -> None:
+        if result == "REFUSED BY DONE" and not gates[activity.id].is_set():
+            raise hedgerow.Rejected("not_yet")
         self.ends.append(f"{activity.id} {activity.name}({activity.input}) = {result}")
 
     def add_failure(self, failure: hedgerow.ActivityFailure) -> None:
@@ -94,11 +101,11 @@ def follow(activity: hedgerow.Activity, script: str) -> str:
     attempts[activity.key].append(activity)
     if script in ("obey", "win"):
         activity.lost.wait()
-    if script in ("gate", "call", "hang"):
+    if script in ("gate", "call", "watchful call", "hang"):
         gates[activity.key].wait()
     if script in ("obey", "gate"):
         activity.raise_if_lost()
-    if script == "call":
+    if script in ("call", "watchful call"):
         activity.node.put(f"written/{activity.id}", "x", fence=activity.fence)
         return activity.node.actor(Desk, activity.key.removeprefix("desks/")).call(Desk.ping)
     return result_of(activity, script)
@@ -155,7 +162,10 @@ async def follow_async(activity: hedgerow.Activity[asyncio.Event], script: str) 
     while script in ("gate", "call", "hang") and not gates[activity.key].is_set():
         with suppress(*[asyncio.CancelledError] if script == "hang" else []):
             await asyncio.sleep(0.2)
-    if script == "call":
+    while script == "watchful call" and not gates[activity.key].is_set():
+        activity.raise_if_lost()  # in each turn of the loop
+        await asyncio.sleep(0)
+    if script in ("call", "watchful call"):
         await activity.node.put(f"written/{activity.id}", "x", fence=activity.fence)
         return await activity.node.actor(AsyncDesk, activity.key.removeprefix("desks/")).call(AsyncDesk.ping)
     return result_of(activity, script)
@@ -191,3 +201,32 @@ def asyncio_worker(address: str | list[str], **options: Any) -> Iterator[Callabl
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
         loop.close()
+
+
+WORKERS = [pytest.param(threads_worker, id="threads"), pytest.param(asyncio_worker, id="asyncio")]
+
+
+class Client:
+    """Calls one new actor."""
+
+    def __init__(self, cluster: hedgerow.Cluster) -> None:
+        self.cluster = cluster
+        self.actor = cluster.actor(Desk, str(uuid.uuid4()))
+        self.key = self.actor.key
+        self.attempts, self.gate = attempts[self.key], gates[self.key]
+
+    def start(self, script: str, name: str = "work") -> str:
+        return self.actor.call(Desk.start, name, script)[0]
+
+    def begin(self, script: str, name: str = "work") -> str:
+        """Also waits for the attempt."""
+        count, id = len(self.attempts), self.start(script, name)
+        until(lambda: len(self.attempts) > count)
+        return id
+
+    def ends(self, count: int = 1) -> list[str]:
+        until(lambda: len(self.actor.state().ends) >= count)
+        return self.actor.state().ends
+
+    def activities(self) -> list[hedgerow.ActivityInfo]:
+        return self.cluster.inspect_actor(self.key).activities

@@ -5,47 +5,14 @@ import signal
 import sys
 import threading
 import uuid
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from attached import attach_node
-from desks import Desk, asyncio_worker, attempts, gates, threads_worker
+from desks import FLAGS, WORKERS, Client, Desk, Worker, gates, threads_worker
 from nodes import LONG, Node, connect, program, raises, until
-
-import hedgerow
-
-type Worker = Callable[..., AbstractContextManager[Callable[[], None]]]
-
-FLAGS = ("--workers", "--state-prefix", "desks/")
-
-
-class Client:
-    """Calls one new actor."""
-
-    def __init__(self, cluster: hedgerow.Cluster) -> None:
-        self.cluster = cluster
-        self.actor = cluster.actor(Desk, str(uuid.uuid4()))
-        self.key = self.actor.key
-        self.attempts, self.gate = attempts[self.key], gates[self.key]
-
-    def start(self, script: str, name: str = "work") -> str:
-        return self.actor.call(Desk.start, name, script)[0]
-
-    def begin(self, script: str, name: str = "work") -> str:
-        """Also waits for the attempt."""
-        count, id = len(self.attempts), self.start(script, name)
-        until(lambda: len(self.attempts) > count)
-        return id
-
-    def ends(self, count: int = 1) -> list[str]:
-        until(lambda: len(self.actor.state().ends) >= count)
-        return self.actor.state().ends
-
-    def activities(self) -> list[hedgerow.ActivityInfo]:
-        return self.cluster.inspect_actor(self.key).activities
 
 
 @pytest.fixture(scope="module")
@@ -61,7 +28,7 @@ def desk(server: Node) -> Iterator[Client]:
         client.gate.set()
 
 
-@pytest.fixture(params=[threads_worker, asyncio_worker], ids=["threads", "asyncio"])
+@pytest.fixture(params=WORKERS)
 def worker(request: pytest.FixtureRequest) -> Any:
     return request.param
 
@@ -118,6 +85,17 @@ def test_a_cancellation_signals_the_attempt_and_a_result_still_counts(
     assert (len(desk.attempts), errors_in(caplog)) == (2, [])
 
 
+def test_a_rejection_of_done_is_a_failure_after_which_only_done_runs_again(
+    server: Node, desk: Client, caplog: pytest.LogCaptureFixture
+) -> None:
+    with threads_worker(server.url):
+        id = desk.start("refused by done")
+        until(lambda: "not_yet" in (desk.activities()[0].error or ""))
+        gates[id].set()
+        assert (len(desk.ends()), len(desk.attempts)) == (1, 1)
+    assert errors_in(caplog)[0].message == f"the method with @work.done of {desk.key!r} failed"
+
+
 def test_without_failed_an_activity_waits_for_an_operator(server: Node, desk: Client) -> None:
     with threads_worker(server.url):
         id = desk.start("fail", "alone")
@@ -165,7 +143,7 @@ def test_a_closing_worker_begins_nothing_and_serves_the_calls_of_its_activities(
     server: Node, desk: Client, worker: Worker
 ) -> None:
     with worker(server.url, activity_grace=LONG) as close:
-        id = desk.begin("call")
+        id = desk.begin("watchful call")
         (closing := threading.Thread(target=close)).start()
         node = desk.attempts[0].node
         until(getattr(node, "_async", node)._activities._has_withdrawn.is_set)
@@ -174,7 +152,7 @@ def test_a_closing_worker_begins_nothing_and_serves_the_calls_of_its_activities(
         closing.join()
     assert len(desk.attempts) == 1
     with worker(server.url):
-        assert sorted(desk.ends(2)) == sorted([f"{id} work(call) = pong", f"{later} work(later) = LATER"])
+        assert sorted(desk.ends(2)) == sorted([f"{id} work(watchful call) = pong", f"{later} work(later) = LATER"])
     assert len(desk.attempts) == 2
 
 
@@ -255,6 +233,16 @@ def test_a_hung_thread_does_not_keep_the_process_from_exiting(server: Node, desk
     assert (code, "still runs after its `lost`" in output, "Traceback" in output) == (0, True, False)
     assert [(each.phase != "running", each.attempts) for each in desk.activities()] == [(True, 0)]
     desk.cluster.cancel_activity(desk.key, id)
+
+
+def test_under_gevent_an_attempt_is_a_greenlet_that_gets_its_signal(server: Node, desk: Client) -> None:
+    with program(sys.executable, f"from gevent import monkey; monkey.patch_all(){PROGRAM}", server.url, "threads"):
+        id = desk.start("win")
+        until(lambda: desk.activities()[0].phase == "running")
+        desk.start("quick")
+        desk.ends()
+        desk.actor.call(Desk.cancel, id)
+        assert desk.ends(2)[1] == f"{id} work(win) = WIN"
 
 
 def test_sys_exit_on_a_thread_is_a_crash_of_the_attempt(server: Node, desk: Client) -> None:

@@ -72,6 +72,8 @@ class ActivityWorker:
         self._idle.set()
         self._outcomes = OutcomeSender(calls, self._on_stored)
         self._polling: asyncio.Task[None] | None = None
+        self._sentinel: asyncio.Task[object] | None = None
+        """Only waits, so it shows when the program cancels all tasks. A timeout also cancels `_polling`, briefly."""
         self._closing = Signal()
         self._close_scope = ExitStack()
         self._has_withdrawn = asyncio.Event()
@@ -100,7 +102,7 @@ class ActivityWorker:
         with self._close_scope:
             if self._polling is None:
                 return
-            if self._polling.cancelling():  # the program has canceled all tasks
+            if _loop_end_of(self._sentinel):
                 self._start_polling()
             await wait_for_event(self._idle, self.grace)
         for attempt in list(self._attempts.values()):
@@ -110,13 +112,15 @@ class ActivityWorker:
             await wait_for_event(event, deadline - now())
         if self._unstored:
             logger.warning("the outcomes of %d activities are not stored, so they will run again", self._unstored)
-        polling, self._polling = self._polling, None
-        polling.cancel()
-        await asyncio.gather(asyncio.wait([polling]), self._outcomes.stop())
+        tasks, self._polling = [task for task in (self._polling, self._sentinel) if task is not None], None
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(asyncio.wait(tasks), self._outcomes.stop())
         for attempt in list(self._attempts.values()):
             attempt.claim.lose("its process has stopped")
 
     def _start_polling(self) -> None:
+        self._sentinel = asyncio.create_task(asyncio.Event().wait())
         self._polling = asyncio.create_task(self._keep_polling())
         self._polling.add_done_callback(end_process_if_failed)
 
@@ -192,9 +196,7 @@ class ActivityWorker:
         grant, leased_at = node_released_grant(self._calls, fence.name, fence.token, lease), deadline - lease
         claim = Claim(f"the lock of the activity {granted.id}", grant, leased_at, self._renewer)
         claim.extend(deadline, leased_at + lease * RENEWAL_SHARE, lease, time)
-        self._attempts[name] = attempt = Attempt(
-            granted, handler, claim, report, partial(_loop_end_of, asyncio.current_task())
-        )
+        self._attempts[name] = attempt = Attempt(granted, handler, claim, report, partial(_loop_end_of, self._sentinel))
         attempt.start(self._runner, self._node)
 
     def _report(self, granted: pb.ActivityAttempt, token: str, outcome: Outcome) -> None:
@@ -210,9 +212,9 @@ class ActivityWorker:
             self._idle.set()
 
 
-def _loop_end_of(polling: asyncio.Task[None] | None) -> HedgerowError | None:
+def _loop_end_of(sentinel: asyncio.Task[object] | None) -> HedgerowError | None:
     """The end of `asyncio.run` cancels all tasks before the client closes. That is no failure of an attempt."""
-    return _stopped_error() if polling is not None and polling.cancelling() else None
+    return _stopped_error() if sentinel is not None and sentinel.cancelling() else None
 
 
 def _stopped_error() -> HedgerowError:

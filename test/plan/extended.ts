@@ -44,7 +44,7 @@ const KUBERNETES = [
   ...inFolder("repo/docs", "without-kubernetes/*"),
 ];
 const PODS = "test/pods/*.test.ts";
-const WORKERS_IN_PODS = "test/pods/workers.test.ts";
+const WORKERS_IN_PODS = inFolder("pods", "workers", "activities");
 const RELEASE_FILES = ["test/release/*.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
 const SLOW_PROCESSES = inFolder(
@@ -196,7 +196,7 @@ const GATE: Readonly<Record<string, Part>> = {
         "simulation",
         "slow/burst",
         "slow/{cluster,attach,cuts,erasure,feeds,ledgers,moves,postgres,schedules,states,topics,troubled-alarms}",
-        "slow/{activities,activity-controls,activity-cuts,worker-cuts,workers}",
+        "slow/{activities,activity-controls,worker-cuts,workers}",
         "late-requests",
         "pool",
       ),
@@ -275,7 +275,7 @@ const GATE: Readonly<Record<string, Part>> = {
     isTimed: true,
   },
   "worker-pods": {
-    files: [WORKERS_IN_PODS],
+    files: WORKERS_IN_PODS,
     wholeFiles: ALL_FILES,
     lanes: 1,
     needs: [...POD_NEEDS, ...CLUSTER_NEEDS],
@@ -337,6 +337,20 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     dependsOn: [ACTORS, ATTACHMENTS, inSource("keys store/postgres/keys")].flat(),
     lanes: 2,
     needs: [...CLIENT_NEEDS, "faketime", "haproxy", "nginx"],
+    isLong: true,
+  },
+  activities: {
+    files: ["test/interop/activity-trial.test.ts"],
+    dependsOn: [ACTORS, ATTACHMENTS, CLAIMS].flat(),
+    lanes: 1,
+    needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
+    isLong: true,
+  },
+  "activity-cuts": {
+    files: ["test/simulation/slow/activity-cuts.test.ts"],
+    dependsOn: inSource("actors/activities portable/activities"),
+    lanes: 1,
+    needs: [],
     isLong: true,
   },
   "starved-jobs": {
@@ -436,7 +450,7 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
   },
   pods: {
     files: [PODS],
-    except: [WORKERS_IN_PODS],
+    except: WORKERS_IN_PODS,
     wholeFiles: ALL_FILES,
     dependsOn: [
       MANIFESTS,

@@ -16334,6 +16334,7 @@ var import_protobuf18 = require("@bufbuild/protobuf");
 var MAX_IN_FLIGHT3 = 4;
 var MAX_CHARACTERS = 512 * 1024;
 var TIMEOUT_MS = { first: 2000, longest: 16000 };
+var CLOSING_TIMEOUT_MS = 500;
 
 class OutcomeSender {
   runtime;
@@ -16344,6 +16345,7 @@ class OutcomeSender {
   #closed = new AbortController;
   #failures;
   #unsent = 0;
+  #firstTimeoutMs = TIMEOUT_MS.first;
   #isStarting = false;
   constructor(runtime, logger, calls) {
     this.runtime = runtime;
@@ -16356,6 +16358,9 @@ class OutcomeSender {
     this.#unsent++;
     if (!this.#isStarting && this.#senders.count < MAX_IN_FLIGHT3)
       this.#sendWaiting();
+  }
+  hurry() {
+    this.#firstTimeoutMs = CLOSING_TIMEOUT_MS;
   }
   async close(limitMs) {
     await this.#senders.drained(this.runtime.clock, limitMs);
@@ -16396,7 +16401,7 @@ class OutcomeSender {
   async #send(batch) {
     const { signal } = this.#closed;
     let attempts = batch;
-    let timeoutMs = TIMEOUT_MS.first;
+    let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
         await this.calls.finish(import_protobuf18.create(FinishActivitiesRequestSchema, { attempts }), {
@@ -16434,7 +16439,7 @@ function withoutResult(attempt) {
   return { ...attempt, outcome: { case: "failure", value } };
 }
 
-// src/portable/activities/running-attempt.ts
+// src/portable/activities/worker-attempt.ts
 var import_protobuf19 = require("@bufbuild/protobuf");
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
@@ -16443,7 +16448,7 @@ var REFUSED3 = { case: "refused", value: true };
 var INTERRUPTED = { case: "interrupted", value: true };
 var CRASHED = { case: "crashed", value: true };
 
-class RunningAttempt {
+class WorkerAttempt {
   context;
   offered;
   attempt;
@@ -16535,8 +16540,9 @@ class RunningAttempt {
     this.#signal(reason, blockedMs > 0 ? CRASHED : INTERRUPTED, LINGER_MS2);
   }
   #signal(reason, outcome, lingerMs) {
-    if (this.#phase !== "running")
-      return this.#end(REFUSED3);
+    this.refuseUnlessBegun();
+    if (this.#phase === "ended")
+      return;
     const giveUp = () => {
       this.#warn("an activity still runs after its signal has aborted: end it when the signal aborts", {});
       this.#end(this.#decided ?? outcome);
@@ -16638,6 +16644,7 @@ class ActivityWorker {
     const grace = new AbortController;
     const graceEndsAt = clock.now() + this.#graceMs;
     waits?.spareJob(grace.signal);
+    this.#outcomes.hurry();
     this.#interruption.abort(reason);
     const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
     for (const attempt of this.#attempts.values())
@@ -16719,13 +16726,15 @@ class ActivityWorker {
   #begin(attempt, leaseMs, deadline) {
     const offer = this.#offers.get(offerNameOf(attempt.prefix, attempt.name));
     const remainingMs = Math.floor(deadline - this.options.runtime.clock.now());
-    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2)
-      return this.#outcomes.add(attempt, REFUSED3, null);
+    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2) {
+      this.#outcomes.add(attempt, REFUSED3, null);
+      return;
+    }
     const fence = { name: attempt.fence.name, token: attempt.fence.token };
     const name = attemptNameOf(fence.token, attempt.id);
     const leave = this.#unended.enter();
     const granted = { fence, leaseMs, remainingMs };
-    const running = new RunningAttempt(this.#context, offer, attempt, granted, (outcome) => {
+    const running = new WorkerAttempt(this.#context, offer, attempt, granted, (outcome) => {
       this.#attempts.delete(name);
       this.#outcomes.add(attempt, outcome, running.lock);
       leave();

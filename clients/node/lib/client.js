@@ -16010,6 +16010,7 @@ import { create as create16 } from "@bufbuild/protobuf";
 var MAX_IN_FLIGHT3 = 4;
 var MAX_CHARACTERS = 512 * 1024;
 var TIMEOUT_MS = { first: 2000, longest: 16000 };
+var CLOSING_TIMEOUT_MS = 500;
 
 class OutcomeSender {
   runtime;
@@ -16020,6 +16021,7 @@ class OutcomeSender {
   #closed = new AbortController;
   #failures;
   #unsent = 0;
+  #firstTimeoutMs = TIMEOUT_MS.first;
   #isStarting = false;
   constructor(runtime, logger, calls) {
     this.runtime = runtime;
@@ -16032,6 +16034,9 @@ class OutcomeSender {
     this.#unsent++;
     if (!this.#isStarting && this.#senders.count < MAX_IN_FLIGHT3)
       this.#sendWaiting();
+  }
+  hurry() {
+    this.#firstTimeoutMs = CLOSING_TIMEOUT_MS;
   }
   async close(limitMs) {
     await this.#senders.drained(this.runtime.clock, limitMs);
@@ -16072,7 +16077,7 @@ class OutcomeSender {
   async #send(batch) {
     const { signal } = this.#closed;
     let attempts = batch;
-    let timeoutMs = TIMEOUT_MS.first;
+    let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
         await this.calls.finish(create16(FinishActivitiesRequestSchema, { attempts }), {
@@ -16110,7 +16115,7 @@ function withoutResult(attempt) {
   return { ...attempt, outcome: { case: "failure", value } };
 }
 
-// src/portable/activities/running-attempt.ts
+// src/portable/activities/worker-attempt.ts
 import { create as create17 } from "@bufbuild/protobuf";
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
@@ -16119,7 +16124,7 @@ var REFUSED3 = { case: "refused", value: true };
 var INTERRUPTED = { case: "interrupted", value: true };
 var CRASHED = { case: "crashed", value: true };
 
-class RunningAttempt {
+class WorkerAttempt {
   context;
   offered;
   attempt;
@@ -16211,8 +16216,9 @@ class RunningAttempt {
     this.#signal(reason, blockedMs > 0 ? CRASHED : INTERRUPTED, LINGER_MS2);
   }
   #signal(reason, outcome, lingerMs) {
-    if (this.#phase !== "running")
-      return this.#end(REFUSED3);
+    this.refuseUnlessBegun();
+    if (this.#phase === "ended")
+      return;
     const giveUp = () => {
       this.#warn("an activity still runs after its signal has aborted: end it when the signal aborts", {});
       this.#end(this.#decided ?? outcome);
@@ -16314,6 +16320,7 @@ class ActivityWorker {
     const grace = new AbortController;
     const graceEndsAt = clock.now() + this.#graceMs;
     waits?.spareJob(grace.signal);
+    this.#outcomes.hurry();
     this.#interruption.abort(reason);
     const withdrawn = untilEnded(clock, [this.#withdrawn.promise], WITHDRAW_MS);
     for (const attempt of this.#attempts.values())
@@ -16395,13 +16402,15 @@ class ActivityWorker {
   #begin(attempt, leaseMs, deadline) {
     const offer = this.#offers.get(offerNameOf(attempt.prefix, attempt.name));
     const remainingMs = Math.floor(deadline - this.options.runtime.clock.now());
-    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2)
-      return this.#outcomes.add(attempt, REFUSED3, null);
+    if (this.#phase !== "open" || !offer || !attempt.fence || remainingMs <= leaseMs / 2) {
+      this.#outcomes.add(attempt, REFUSED3, null);
+      return;
+    }
     const fence = { name: attempt.fence.name, token: attempt.fence.token };
     const name = attemptNameOf(fence.token, attempt.id);
     const leave = this.#unended.enter();
     const granted = { fence, leaseMs, remainingMs };
-    const running = new RunningAttempt(this.#context, offer, attempt, granted, (outcome) => {
+    const running = new WorkerAttempt(this.#context, offer, attempt, granted, (outcome) => {
       this.#attempts.delete(name);
       this.#outcomes.add(attempt, outcome, running.lock);
       leave();

@@ -17,6 +17,8 @@ import type { WorkerTable } from "./worker-table.ts";
 const MAX_BEGINNING_BYTES = 8 * MAX_RESPONSE_BYTES;
 /** Milliseconds after which a poll checks again while that limit is reached. */
 const FULL_PAUSE_MS = 20;
+/** Maximum wait of a poll with a full name and a canceled attempt. No row shows when the handler of a deleted activity ends. */
+const CANCELED_WAIT_MS = 500;
 /** The part of its wait that a worker may add to its lease. Its clock may be a tenth faster than this node's. */
 const CREDITED_SHARE = 0.9;
 
@@ -51,9 +53,10 @@ export class PollServer {
     worker.sequence = poll.sequence;
     worker.wake?.();
     worker.setOffers(this.#offersOf(poll));
+    worker.failedSequences = poll.failedSequences;
     worker.polls++;
     try {
-      if (poll.failedSequences.length > 0) void this.#takeBack(worker, poll.failedSequences);
+      if (poll.failedSequences.length > 0) void this.takeBack(worker, worker.running.keys());
       if (worker.alone !== null) await this.#checkAloneTime(worker, arrivedAt);
       const begun = await this.#awaitAttempts(worker, poll, arrivedAt, call.signal);
       worker.hasEnded = false;
@@ -96,7 +99,10 @@ export class PollServer {
         checkAt = runtime.clock.now() + FULL_PAUSE_MS;
       }
       const now = runtime.clock.now();
-      const hasCancellation = worker.canceled(now).some((name) => !poll.knownCanceled.has(name));
+      const canceled = worker.canceled(now);
+      if (hasFullName && canceled.length > 0)
+        respondAt = Math.min(respondAt, arrivedAt + CANCELED_WAIT_MS);
+      const hasCancellation = canceled.some((name) => !poll.knownCanceled.has(name));
       if (hasCancellation || (hasFullName && worker.hasEnded) || now >= respondAt) return [];
       await this.#awaitWake(worker, Math.ceil(Math.min(respondAt, checkAt) - now), signal);
     }
@@ -153,12 +159,12 @@ export class PollServer {
     return new Map(served.map((offer) => [table.queueOf(offer.prefix, offer.name), offer]));
   }
 
-  /** Undoes the attempts of polls whose responses the worker has not got. Never rejects: the next poll lists them again. */
-  async #takeBack(worker: KnownWorker, sequences: readonly number[]): Promise<void> {
+  /** Undoes those of the attempts whose polls the worker has listed as failed. Never rejects: the next poll lists them again. */
+  async takeBack(worker: KnownWorker, attempts: Iterable<TrackedActivity>): Promise<void> {
     const { table, recorder, warn } = this.options;
-    const lost = [...worker.running.keys()].filter(
+    const lost = [...attempts].filter(
       ({ queue, running }) =>
-        worker.offers.has(queue) && sequences.includes(running?.sequence ?? 0),
+        worker.offers.has(queue) && worker.failedSequences.includes(running?.sequence ?? 0),
     );
     const takeBack = async (activity: TrackedActivity) => {
       const attempt = attemptOf(activity, activity.running?.token ?? "");

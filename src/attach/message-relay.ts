@@ -124,11 +124,14 @@ export class MessageRelay {
     context: MessageContext & OwnedKey,
     step: WireStep,
     isAttempt: boolean,
-    followers: WireFollower[],
+    {
+      followers,
+      extraMs,
+    }: { readonly followers: WireFollower[]; readonly extraMs: number | undefined },
   ): Promise<DeliveryReply> {
     const message = this.#keyMessageOf(data, context);
     Object.assign(message.fields, { step, followers });
-    return this.#relay(this.#toStateHandler, message, isAttempt);
+    return this.#relay(this.#toStateHandler, { ...message, extraMs }, isAttempt);
   }
 
   /** Whether the process that has this key's alarm or queued call has begun to stop in order. */

@@ -29,6 +29,8 @@ export interface OutgoingMessage {
   readonly fields: WireDelivery & { readonly kind: DeliveryKind; readonly data: Uint8Array };
   /** When the sender stops waiting. */
   readonly deadline: number;
+  /** See `StepRequest.extraMs`. */
+  readonly extraMs?: number | undefined;
   /** Aborts when the sender has left. */
   readonly signal: AbortSignal;
   /** Whether the process gets the message even after its sender has left. */
@@ -239,11 +241,14 @@ export class Outbox {
     const taken: WireDelivery[] = [];
     let bytes = 0;
     for (const delivery of this.#unsent) {
-      const { fields, deadline } = delivery.message;
+      const { fields, deadline, extraMs = 0 } = delivery.message;
       bytes += bytesOf(fields) + OVERHEAD_BYTES;
       if (bytes > RESPONSE_BYTES && taken.length > 0) break;
       this.#unsent.delete(delivery);
-      const leftMs = Math.min(Math.max(1, Math.floor(deadline - now)), MAX_DELIVERY_TIMEOUT_MS);
+      const leftMs = Math.min(
+        Math.max(1, Math.floor(deadline + extraMs - now)),
+        MAX_DELIVERY_TIMEOUT_MS,
+      );
       const timeoutMs = fields.stream === undefined ? leftMs : 0;
       taken.push({ ...fields, number: delivery.number, token: delivery.token, timeoutMs });
     }

@@ -32,6 +32,8 @@ export interface CalledMessage {
   readonly callers: readonly Caller[];
   /** Absent for an alarm, a queued call and an operator's call. */
   readonly data?: Uint8Array;
+  /** The id that the caller of an actor has given, if any. */
+  readonly callId?: { readonly id: string } | undefined;
 }
 
 /** The handler to which the running code belongs. */

@@ -2,6 +2,7 @@ import type { LostWorkerCheck } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import type { HandlerGuard } from "../messaging/handler-runner.ts";
 import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
+import { QueuePace } from "../concurrency/queue-pace.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -23,6 +24,10 @@ import type { WaitingCall } from "./waiting-calls.ts";
 
 /** Maximum waiting messages of a node, for all keys together, unless its limit of calls is higher. */
 const MAX_WAITING = 10_000;
+/** Maximum waiting calls of one actor, which would otherwise fill its prefix's share of the node. */
+const MAX_KEY_WAITING = 2_560;
+/** Milliseconds after which a call beyond that limit may be sent again. */
+const KEY_FULL_MS = 250;
 /** Maximum messages of a state prefix behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
 const MAX_BEHIND_ALARMS = 256;
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
@@ -61,6 +66,8 @@ export interface KeyTurn extends HandlerGuard {
   readonly setLostWorkerCheck: (check: LostWorkerCheck) => void;
   /** The calls of an actor at the front of the queue, up to the first other waiter. */
   readonly waitingCalls: () => Iterable<WaitingCall>;
+  /** Whether a call with this id waits for the turn. */
+  readonly hasWaitingId: (id: string) => boolean;
   /** Number of messages that wait for this turn's end. */
   readonly waitingMessages: () => number;
   /** The most handlers that led to one of these messages. */
@@ -99,6 +106,10 @@ interface KeyQueue {
   isStuck: boolean;
   /** In the stage "slot", all such queues of the key's prefix; else null. */
   awaitingSlot: Set<KeyQueue> | null;
+  /** Number of the calls that this turn has ended. */
+  calls: number;
+  /** How fast the turns have passed since the key was last idle; null until one has. */
+  readonly pace: QueuePace | null;
   /** In FIFO order; null until a message waits. */
   waiters: Set<Waiter> | null;
 }
@@ -161,6 +172,7 @@ export class KeyQueues {
     operation.check();
     moved.throwIfAborted();
     const waiters = this.#admit(message, operation.remainingMs());
+    if (chainable !== undefined) this.#checkPace(message.key, chainable, operation.remainingMs());
     const { promise, resolve, reject } = Promise.withResolvers<KeyTurn | Uint8Array>();
     // A waiter leaves the queue at once, so it never gets a turn that it would not release.
     const end = (error: unknown) => {
@@ -188,8 +200,9 @@ export class KeyQueues {
       ...chainable,
       remainingMs: () => (waiters.has(waiter) ? operation.remainingMs() : 0),
       join: () => void (joined = {}),
-      settle(verdict) {
+      settle: (verdict) => {
         joined = null;
+        (this.#queues.get(message.key) as KeyQueue).calls++;
         if (!(verdict instanceof Uint8Array)) end(verdict);
         else if (waiters.delete(waiter)) resolve(verdict);
       },
@@ -254,6 +267,17 @@ export class KeyQueues {
     return queue.waiters;
   }
 
+  /** Throws `overloaded` for a call that cannot end in time. A retry of the running call only waits for its record. */
+  #checkPace(key: string, { call: { callId } }: ChainableCall, timeoutMs: number): void {
+    const { message, waiters, pace } = this.#queues.get(key) as KeyQueue;
+    const { size = 0 } = waiters ?? {};
+    if (size === 0 || (callId !== undefined && callId.id === message.callId?.id)) return;
+    pace?.check(key, size + 1, timeoutMs);
+    if (size < MAX_KEY_WAITING) return;
+    const why = `${size} calls of ${JSON.stringify(key)} wait already: send fewer at once, or spread them over more keys`;
+    throw notStartedError("overloaded", why, KEY_FULL_MS);
+  }
+
   #enterStage(queue: KeyQueue, stage: TurnStage): void {
     queue.awaitingSlot?.delete(queue);
     queue.awaitingSlot = null;
@@ -282,6 +306,8 @@ export class KeyQueues {
       isStuck: false,
       worker: null,
       awaitingSlot: null,
+      calls: 1,
+      pace: waiters && (this.#queues.get(message.key)?.pace ?? new QueuePace()),
       waiters,
     };
     this.#queues.set(message.key, queue);
@@ -296,6 +322,8 @@ export class KeyQueues {
         queue.work = work;
       },
       waitingCalls: () => (queue.waiters?.size ? frontCalls(queue.waiters) : NO_CALLS),
+      hasWaitingId: (id) =>
+        queue.waiters?.values().some(({ message }) => message.callId?.id === id) === true,
       waitingMessages: () => queue.waiters?.size ?? 0,
       waitingDepth: () =>
         queue.waiters
@@ -327,6 +355,7 @@ export class KeyQueues {
       return;
     }
     waiters?.delete(next);
+    queue.pace?.record(this.clock.now() - queue.since, queue.calls);
     next.resolve(this.#beginTurn(next.message, waiters, next));
   }
 

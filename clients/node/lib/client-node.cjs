@@ -7446,31 +7446,6 @@ function stateOf({ cursor, synced, error }) {
   return `${synced} ${error?.code} ${cursor}`;
 }
 
-// src/runtime/async-context.ts
-class AsyncContext {
-  #storage = null;
-  get current() {
-    return this.#storage?.getStore();
-  }
-  run(value, work) {
-    if (this.#storage === null) {
-      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
-      if (hooks === undefined)
-        return work();
-      this.#storage = new hooks.AsyncLocalStorage;
-    }
-    return this.#storage.run(value, work);
-  }
-}
-function inCurrentContext(work) {
-  const { promise: started, resolve: start } = Promise.withResolvers();
-  const result = started.then(work);
-  return () => {
-    start();
-    return result;
-  };
-}
-
 // src/client/transport/attempt-sender.ts
 var import_protobuf5 = require("@bufbuild/protobuf");
 
@@ -8041,6 +8016,128 @@ function notStartedError({ what, timeoutMs }) {
   return new HedgerowError("overloaded", message);
 }
 
+// src/concurrency/queue-pace.ts
+var PERIODS = { kept: 16, min: 4 };
+var MAX_EXPECTED_SHARE = 0.75;
+
+class QueuePace {
+  #periods = [];
+  #msPerCall = 0;
+  record(ms, calls) {
+    const periods = this.#periods;
+    if (periods.push({ ms, calls }) > PERIODS.kept)
+      periods.shift();
+    if (periods.length < PERIODS.min)
+      return;
+    const longest = periods.reduce((a, b) => b.ms / b.calls > a.ms / a.calls ? b : a);
+    const sumMs = periods.reduce((sum, each) => sum + each.ms, -longest.ms);
+    this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
+  }
+  check(key, ahead, timeoutMs) {
+    const expectedMs = (ahead + 1) * this.#msPerCall;
+    if (expectedMs <= MAX_EXPECTED_SHARE * timeoutMs)
+      return;
+    const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
+    const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
+    const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
+    throw new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
+  }
+}
+
+// src/concurrency/key-limiter.ts
+var MAX_KEY_CALLS = CALL_BOUNDS.running / 2;
+var PERIOD_MS = 100;
+
+class KeyLimiter {
+  clock;
+  #byKey = new Map;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  async run(key, operation, bytes, work, bind) {
+    const calls = this.#byKey.getOrInsertComputed(key, () => ({
+      running: 0,
+      queue: null,
+      waiting: 0
+    }));
+    if (calls.running < MAX_KEY_CALLS && calls.waiting === 0)
+      return await this.#run(key, calls, work);
+    calls.queue ??= this.#queueOf(calls);
+    calls.queue.pace.check(key, calls.running + calls.waiting, operation.remainingMs());
+    let isWaiting = true;
+    const start = () => {
+      isWaiting = false;
+      calls.waiting--;
+      return this.#run(key, calls, work);
+    };
+    calls.waiting++;
+    try {
+      return await calls.queue.limiter.run(operation, bytes, start, bind);
+    } finally {
+      if (isWaiting)
+        calls.waiting--;
+      this.#dropIfUnused(key, calls);
+    }
+  }
+  async #run(key, calls, work) {
+    calls.running++;
+    try {
+      const result = await work();
+      if (calls.queue !== null)
+        this.#countSuccess(calls.queue);
+      return result;
+    } finally {
+      calls.running--;
+      calls.queue?.limiter.startWaiting();
+      this.#dropIfUnused(key, calls);
+    }
+  }
+  #queueOf(calls) {
+    const { clock } = this;
+    const mayStart = () => calls.running < MAX_KEY_CALLS;
+    const limiter = new CallLimiter(clock, new AbortController().signal, CALL_BOUNDS, mayStart);
+    return { limiter, pace: new QueuePace, since: clock.now(), successes: 0 };
+  }
+  #countSuccess(queue) {
+    const now = this.clock.now();
+    queue.successes++;
+    if (now - queue.since < PERIOD_MS)
+      return;
+    queue.pace.record(now - queue.since, queue.successes);
+    queue.since = now;
+    queue.successes = 0;
+  }
+  #dropIfUnused(key, calls) {
+    if (calls.running + calls.waiting === 0 && this.#byKey.get(key) === calls)
+      this.#byKey.delete(key);
+  }
+}
+
+// src/runtime/async-context.ts
+class AsyncContext {
+  #storage = null;
+  get current() {
+    return this.#storage?.getStore();
+  }
+  run(value, work) {
+    if (this.#storage === null) {
+      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+      if (hooks === undefined)
+        return work();
+      this.#storage = new hooks.AsyncLocalStorage;
+    }
+    return this.#storage.run(value, work);
+  }
+}
+function inCurrentContext(work) {
+  const { promise: started, resolve: start } = Promise.withResolvers();
+  const result = started.then(work);
+  return () => {
+    start();
+    return result;
+  };
+}
+
 // src/client/transport/call-limiters.ts
 var { method } = HedgerowService;
 var TO_OWNERS = new Set([
@@ -8066,10 +8163,22 @@ class CallLimiters {
   #limiters = new Map;
   #firstParts = new Set;
   #signal = new AbortController().signal;
+  #keys;
   constructor(clock) {
     this.clock = clock;
+    this.#keys = new KeyLimiter(clock);
   }
-  limiterOf(called, request) {
+  run(called, request, operation, call) {
+    const limiter = this.#limiterOf(called, request);
+    if (limiter === undefined)
+      return call();
+    const limited = () => limiter.run(operation, 0, call, inCurrentContext);
+    if (!TO_OWNERS.has(called))
+      return limited();
+    const { key } = request;
+    return this.#keys.run(key, operation, 0, limited, inCurrentContext);
+  }
+  #limiterOf(called, request) {
     if (!LIMITED.has(called))
       return;
     let { name } = called;
@@ -9242,8 +9351,7 @@ class Calls {
       const started = watchStarts.isEmpty || !isWrite(method) ? null : awaitedBy(first, watchStarts);
       if (started !== null)
         await operation.race(started);
-      const limiter = this.#limiters.limiterOf(method, first);
-      return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
+      return await this.#limiters.run(method, first, operation, call);
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {

@@ -208,6 +208,7 @@ export class MessageSteps {
       namedAlarmTimes: namedAlarmTimesOf(stored),
       timeMs: Math.floor(clock.wallMicros() / 1e3),
       setLostWorkerCheck: message.setLostWorkerCheck,
+      extraMs: message.extraMs,
     };
     const sentAt = clock.now();
     let end: StepOutcome | HedgerowError;

@@ -222,7 +222,8 @@ export class WorkerSteps implements StepRunner {
       ownerToken: NO_FENCE,
       storesActivities: true,
       step: stepInputOf(waitedMs > 0 ? { ...request, timeMs } : request),
-      timeoutMs: context.timeoutMs - (attempt === undefined ? waitedMs : 0),
+      timeoutMs:
+        context.timeoutMs + (request.extraMs ?? 0) - (attempt === undefined ? waitedMs : 0),
       asAttempt: attempt && {
         waitMs,
         waitedMs,

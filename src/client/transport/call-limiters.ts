@@ -1,6 +1,9 @@
 import type { DescMethodUnary, Message } from "@bufbuild/protobuf";
 import { CallLimiter } from "../../concurrency/call-limiter.ts";
+import { KeyLimiter } from "../../concurrency/key-limiter.ts";
 import { HedgerowService, type SendToOwnerRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { inCurrentContext } from "../../runtime/async-context.ts";
+import type { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 
 const { method } = HedgerowService;
@@ -37,10 +40,29 @@ export class CallLimiters {
   /** Never aborts. A queued call notices the client's shutdown when it gets a slot. */
   readonly #signal = new AbortController().signal;
 
-  constructor(private readonly clock: Clock) {}
+  readonly #keys: KeyLimiter;
+
+  constructor(private readonly clock: Clock) {
+    this.#keys = new KeyLimiter(clock);
+  }
+
+  /** Runs the call within its limits. A token function or interceptor may read the caller's context, which a waiting call keeps. */
+  run<T>(
+    called: DescMethodUnary,
+    request: Message,
+    operation: Operation,
+    call: () => Promise<T>,
+  ): Promise<T> {
+    const limiter = this.#limiterOf(called, request);
+    if (limiter === undefined) return call();
+    const limited = () => limiter.run(operation, 0, call, inCurrentContext);
+    if (!TO_OWNERS.has(called)) return limited();
+    const { key } = request as SendToOwnerRequest;
+    return this.#keys.run(key, operation, 0, limited, inCurrentContext);
+  }
 
   /** Returns undefined if the call has no limit. */
-  limiterOf(called: DescMethodUnary, request: Message): CallLimiter | undefined {
+  #limiterOf(called: DescMethodUnary, request: Message): CallLimiter | undefined {
     if (!LIMITED.has(called)) return undefined;
     let { name } = called;
     if (TO_OWNERS.has(called)) {

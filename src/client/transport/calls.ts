@@ -23,7 +23,6 @@ import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
 import { retryWindowMs } from "../../portable/actors/call-id.ts";
 import { WatchStarts } from "../../portable/keys/watch-starts.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
-import { inCurrentContext } from "../../runtime/async-context.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
@@ -219,9 +218,7 @@ export class Calls {
     const { watchStarts } = this;
     const started = watchStarts.isEmpty || !isWrite(method) ? null : awaitedBy(first, watchStarts);
     if (started !== null) await operation.race(started);
-    const limiter = this.#limiters.limiterOf(method, first);
-    // A token function or interceptor may read the caller's context.
-    return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
+    return await this.#limiters.run(method, first, operation, call);
   }
 
   /**

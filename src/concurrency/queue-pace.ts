@@ -1,0 +1,34 @@
+import { HedgerowError } from "../errors.ts";
+
+/** Number of the latest periods that count, and the minimum for an estimate. */
+const PERIODS = { kept: 16, min: 4 } as const;
+/** Share of its timeout within which a call must be expected to end. The rest allows for an error of the estimate. */
+const MAX_EXPECTED_SHARE = 0.75;
+
+/** Measures how fast the queue of one key moves, so a call that cannot end in time is refused at once. */
+export class QueuePace {
+  readonly #periods: { readonly ms: number; readonly calls: number }[] = [];
+  /** 0 until there is an estimate. */
+  #msPerCall = 0;
+
+  /** Records that these many calls have ended in `ms` milliseconds. The longest period is left out, since it may be an outage. */
+  record(ms: number, calls: number): void {
+    const periods = this.#periods;
+    if (periods.push({ ms, calls }) > PERIODS.kept) periods.shift();
+    if (periods.length < PERIODS.min) return;
+    const longest = periods.reduce((a, b) => (b.ms / b.calls > a.ms / a.calls ? b : a));
+    const sumMs = periods.reduce((sum, each) => sum + each.ms, -longest.ms);
+    this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
+  }
+
+  /** Throws `overloaded` unless a call with `ahead` others before it should end within `timeoutMs`. */
+  check(key: string, ahead: number, timeoutMs: number): void {
+    const expectedMs = (ahead + 1) * this.#msPerCall;
+    if (expectedMs <= MAX_EXPECTED_SHARE * timeoutMs) return;
+    const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
+    const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
+    // The delay keeps nodes and clients from retries, which would only wait again.
+    const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
+    throw new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
+  }
+}

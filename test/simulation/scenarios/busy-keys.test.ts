@@ -1,0 +1,108 @@
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { QueuePace } from "../../../src/concurrency/queue-pace.ts";
+import type { HedgerowError } from "../../../src/errors.ts";
+import { textOf } from "../../../src/portable/messages/message-data.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { KEY, StepStory } from "./step-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+const TIMEOUT_MS = 2_000;
+
+/** A story in which each step of KEY takes this long, and ends at its signal. */
+function slowStory(stepMs: number): StepStory {
+  const story = new StepStory();
+  const { machine } = story.owner;
+  story.handlers.beforeMessage = ({ key, signal }) => key === KEY && sleep(machine, stepMs, signal);
+  return story;
+}
+
+/** Offers KEY a call after each `gapMs` for 12 s, and returns what became of the calls of the last 6 s. */
+function offer(story: StepStory, gapMs: number) {
+  const failures: { readonly error: HedgerowError; readonly ms: number }[] = [];
+  const start = story.now;
+  let served = 0;
+  while (story.now < start + 12_000) {
+    const sentAt = story.now;
+    story.start("move", { timeoutMs: TIMEOUT_MS }).then(
+      () => (served += Number(story.now >= start + 6_000)),
+      (error) => sentAt >= start + 6_000 && failures.push({ error, ms: story.now - sentAt }),
+    );
+    story.pass(gapMs);
+  }
+  return { served, failures };
+}
+
+function capacityOf(stepMs: number): number {
+  const story = slowStory(stepMs);
+  const start = story.now;
+  story.value(Promise.all(Array.from({ length: 50 }, () => story.start("move"))));
+  return (6_000 * 50) / (story.now - start);
+}
+
+test.each([2, 10])(
+  "offered %i times what it can run, a key keeps its throughput and refuses the rest at once",
+  (times) => {
+    const capacity = capacityOf(50);
+    const { served, failures } = offer(slowStory(50), 6_000 / capacity / times);
+    expect(served).toBeGreaterThan(0.9 * capacity);
+    expect(failures.length).toBeGreaterThan(0.8 * (times - 1) * capacity);
+    expect(failures.filter(({ error, ms }) => error.code !== "overloaded" || ms > 100)).toEqual([]);
+    expect(failures[0]?.error.message).toMatch(/not started, \d+ calls of "games\/7" are ahead/);
+  },
+);
+
+test("control: without the estimate, those calls wait until their timeouts", () => {
+  using _ = spyOn(QueuePace.prototype, "check").mockReturnValue();
+  const { failures } = offer(slowStory(50), 25);
+  expect(failures.length).toBeGreaterThan(0);
+  expect(failures.filter(({ ms }) => ms < 0.8 * TIMEOUT_MS)).toEqual([]);
+});
+
+test("a burst of 3,000 calls of one key succeeds, and another key's call does not wait behind it", () => {
+  const story = slowStory(1);
+  const burst = Promise.all(
+    Array.from({ length: 3_000 }, () => story.start("", { timeoutMs: 60_000 })),
+  );
+  story.pass(100);
+  const sentAt = story.now;
+  story.value(story.start("move", {}, "games/other"));
+  expect(story.now - sentAt).toBeLessThan(100);
+  expect(story.value(burst)).toHaveLength(3_000);
+});
+
+test("two callers that retry one slow call by its id get its one result, although each begins too late", () => {
+  const story = slowStory(2_400);
+  const { machine, core } = story.client;
+  const retry = async (delayMs: number) => {
+    await sleep(machine, delayMs);
+    for (let tries = 0; tries < 4; tries++) {
+      const call = core.owners.messages.send(KEY, "move", { id: "one", timeoutMs: 3_000 });
+      const reply = await call.then(textOf, () => null);
+      if (reply !== null) return reply;
+    }
+    return "never";
+  };
+  const blocker = story.start("", { timeoutMs: 1_500 }).catch(() => {});
+  expect(story.value(Promise.all([retry(10), retry(1_600), blocker])).slice(0, 2)).toEqual([
+    "1",
+    "1",
+  ]);
+  expect(story.handlers.seen).toHaveLength(2); // the blocker, and one run of the call
+});
+
+test("the step of a call with an id gets its signal when the last caller of that id has left", () => {
+  const story = slowStory(60_000);
+  const send = (timeoutMs: number) =>
+    story.client.core.owners.messages.send(KEY, "move", { id: "one", timeoutMs }).catch(() => {});
+  void story.start("", { timeoutMs: 200 }).catch(() => {});
+  story.pass(50);
+  void send(1_000);
+  story.pass(500);
+  story.value(send(1_500));
+  story.handlers.beforeMessage = () => {};
+  const leftAt = story.now;
+  expect(story.send("")).toBe("0");
+  expect(story.now - leftAt).toBeLessThan(200);
+});

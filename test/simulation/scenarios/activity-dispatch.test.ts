@@ -1,5 +1,5 @@
 // The leader's side of activities, against workers that speak the plain protocol, and rows that the test writes.
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import type { Activities } from "../../../src/actors/activities/activities.ts";
@@ -327,4 +327,22 @@ test("a full table forgets the activities of a large name, but takes those of an
   add("small", 2_000);
   expect(table.count().map(({ waiting }) => waiting)).toEqual([1_500, 1]);
   expect(table.hasForgotten).toBe(true);
+});
+
+test("an activity that ends while the leader still releases its lock does not return to the leader's table", () => {
+  const story = new DispatchStory();
+  const [id = ""] = story.start(1);
+  story.take({ sequence: 1_000 });
+  const name = { key: KEY, id };
+  const rows = new ActivityRows(story.node.log);
+  story.value(rows.change(name, (each) => canceledActivity(each, story.wallMs), {}));
+  const released = Promise.withResolvers<never>();
+  spyOn(story.leader.core.locks.leases, "release").mockReturnValue(released.promise);
+  story.value(story.poll({ sequence: 1_001, failedSequences: [1_000], waitMs: 500 }));
+  expect(story.row(id)?.outcome).toEqual({ kind: "canceled" });
+  story.value(story.node.log.writer.remove("delete", activityRowOf(name))); // as the commit of `failed` does
+  story.pass(500);
+  released.reject(new Error("the database is slow"));
+  story.pass(15_000);
+  expect(story.value(story.activities.count({})).names).toEqual([]);
 });

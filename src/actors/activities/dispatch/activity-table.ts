@@ -82,6 +82,11 @@ export class ActivityTable {
     return this.#sizes.due <= (this.options.maxTracked ?? MAX_TRACKED).due / 2;
   }
 
+  /** Whether the table has any version of the activity. */
+  has({ key, id }: ActivityName): boolean {
+    return this.#byKey.get(key)?.has(id) === true;
+  }
+
   ofKey(key: string): Iterable<TrackedActivity> {
     return this.#byKey.get(key)?.values() ?? [];
   }

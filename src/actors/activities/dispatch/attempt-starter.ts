@@ -94,7 +94,7 @@ export class AttemptStarter {
     try {
       const written = await rows.write(activity, version, begun, {});
       if (written === null) return null;
-      table.apply(activity, written);
+      applyRow(table, activity, written);
     } catch (error) {
       if (!isOutcomeUnknown(HedgerowError.from(error))) throw error;
       warn("begin an activity", error);

@@ -28,6 +28,8 @@ export function applyRow(
   activity: TrackedActivity,
   row: ActivityVersion | null,
 ): void {
+  // The watch may have reported the row's tombstone meanwhile. Nothing would delete an older version again.
+  if (!table.has(activity)) return;
   // A promoted replica may have an older version than the tracked one.
   const isLost = row !== null && activity.stage !== "removed" && row.timestamp < activity.timestamp;
   if (row === null || isLost) table.delete(activity);

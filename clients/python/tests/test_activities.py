@@ -4,15 +4,18 @@ import logging
 import signal
 import sys
 import threading
+import time
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import pytest
 from attached import attach_node
 from desks import FLAGS, WORKERS, Client, Desk, Worker, gates, threads_worker
-from nodes import LONG, Node, connect, program, raises, until
+from nodes import FULL_TOKEN, LONG, Node, connect, program, raises, until
+
+import hedgerow
 
 
 @pytest.fixture(scope="module")
@@ -184,6 +187,16 @@ def test_a_revoked_lock_refuses_the_attempts_write_and_signals_it(
         desk.actor.call(Desk.cancel, id)
         assert desk.ends()[0] in ("canceled '' True 0: ", f"{id} work(call) = pong")
     assert errors_in(caplog) == []
+
+
+def test_a_node_that_responds_at_once_causes_no_busy_loop(server: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hedgerow._activities.worker.MAX_ACTIVITY_WAIT", 0)
+    monkeypatch.setattr("hedgerow._activities.worker._MIN_IDLE_TIME", LONG, raising=False)
+    with hedgerow.attach(server.url, actors=[Desk], token=FULL_TOKEN, timeout=LONG) as node:
+        worker = cast(Any, node)._async._activities
+        until(lambda: worker._sequence >= 2)
+        time.sleep(0.5)
+        assert worker._sequence == 2
 
 
 def test_a_result_reaches_another_node_if_the_workers_first_is_paused(tmp_path: Path, worker: Worker) -> None:

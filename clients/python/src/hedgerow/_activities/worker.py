@@ -33,6 +33,8 @@ from .types import canceled_error
 
 _RESPONSE_TIMEOUT = 2
 """Seconds after the end of its wait within which a node must respond."""
+_MIN_IDLE_TIME = 0.02
+"""Minimum seconds from one call to the next, if two in a row have had no attempt. A node must not cause a busy loop."""
 _FAILURE_MEMORY = 60
 """Seconds for which later calls list a failed one."""
 _LAST_CALLS_TIMEOUT = 2
@@ -125,12 +127,14 @@ class ActivityWorker:
         self._polling.add_done_callback(end_process_if_failed)
 
     async def _keep_polling(self) -> None:
+        idle_calls = 0
         while True:
-            was_closing = self._closing.is_set()
+            was_closing, sent_at = self._closing.is_set(), now()
             try:
-                await self._poll()
+                idle_calls = 0 if await self._poll() else idle_calls + 1
                 self._failures.reset()
-                delay = None
+                rest = sent_at + _MIN_IDLE_TIME - now()
+                delay = rest if idle_calls > 1 and rest > 0 else None
             except HedgerowError as error:
                 if self._closing.is_set() and not was_closing:
                     continue
@@ -140,8 +144,11 @@ class ActivityWorker:
             if delay is not None:
                 await (sleep(delay) if was_closing else pause(delay, self._closing))
 
-    async def _poll(self) -> None:
-        """Makes one call. A close aborts a call that offers capacity, and the next call returns its attempts."""
+    async def _poll(self) -> bool:
+        """Makes one call, and returns whether it has got an attempt.
+
+        A close aborts a call that offers capacity, and the next call returns its attempts.
+        """
         is_closing = self._closing.is_set()
         wait = 0 if is_closing and not self._has_withdrawn.is_set() else MAX_ACTIVITY_WAIT
         request, sent_at = self._next_request(wait), now()
@@ -159,6 +166,7 @@ class ActivityWorker:
         for name in self._canceled:
             if name not in known and (attempt := self._attempts.get(name)):
                 attempt.signal(canceled_error())
+        return bool(response.attempts)
 
     def _next_request(self, wait: float) -> pb.AcquireActivitiesRequest:
         self._sequence += 1

@@ -12,7 +12,7 @@ import type { ActivityInfo } from "../api/actor-inspector.ts";
 import type { EndedActivity, StepOutcome } from "../api/step-runner.ts";
 import { HedgerowError } from "../client/node.ts";
 import { messageOf, rejectionIn } from "../errors.ts";
-import type { OfferedActivity } from "../portable/activities/worker-attempt.ts";
+import { ATTEMPT_ENDED, type OfferedActivity } from "../portable/activities/worker-attempt.ts";
 import { ACTIVITY_LOCKS, MAX_ACTOR_ACTIVITIES } from "../portable/actors/activity-limits.ts";
 import { addNode } from "../portable/messages/handler-node.ts";
 
@@ -125,6 +125,7 @@ export class MemoryActivities {
       activity.stored = afterFailure(activity, error, this.clock.nowMs());
       return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
     } finally {
+      activity.attempt?.abort(ATTEMPT_ENDED);
       activity.attempt = null;
     }
   }

@@ -22,6 +22,8 @@ export const CLOSE_LINGER_MS = 1_000;
 /** Maximum characters of a handler's error. The node stores no more. */
 const MAX_FAILURE_CHARACTERS = 500;
 
+/** The reason of a signal after its attempt's end. All attempts share it, since a stack trace is costly. */
+export const ATTEMPT_ENDED = new HedgerowError("canceled", "the attempt has ended");
 export const REFUSED: ReportedOutcome = { case: "refused", value: true };
 const INTERRUPTED: ReportedOutcome = { case: "interrupted", value: true };
 const CRASHED: ReportedOutcome = { case: "crashed", value: true };
@@ -174,8 +176,11 @@ export class WorkerAttempt {
 
   #end(outcome: ReportedOutcome): void {
     if (this.#phase === "ended") return;
+    const hasBegun = this.#phase === "running";
     this.#phase = "ended";
     for (const timer of this.#timers) timer.cancel();
+    // Work that the handler has left running must stop before the next attempt begins.
+    if (hasBegun) this.#controller.abort(ATTEMPT_ENDED);
     this.onEnded(outcome);
   }
 

@@ -17,10 +17,12 @@ const Work = actor({
       maxConcurrent: Number(maxConcurrent),
       async run({ id, signal }, { ms, gate }) {
         print(`began ${id}`);
-        signal.addEventListener("abort", () => print(`signaled ${id}`));
+        const report = () => print(`signaled ${id}`);
+        signal.addEventListener("abort", report);
         await sleep(ms, null, { signal });
         if (gate === "") process.kill(process.pid, "SIGKILL");
         while (!existsSync(gate)) await sleep(500, null, { signal });
+        signal.removeEventListener("abort", report); // the signal also follows the end
         return id;
       },
       done: ({ done }, _step, id) => void done.push(id),

@@ -197,6 +197,20 @@ describe("the outcome of a handler", () => {
     ]);
   });
 
+  test("that returns or throws aborts its signal, which ends the work that it has left running", async () => {
+    const signals: AbortSignal[] = [];
+    const { give, outcomes } = workerOf({
+      run({ signal }, fails) {
+        signals.push(signal);
+        if (fails) throw new Error("down");
+      },
+    });
+    await give([false, true]);
+    expect(outcomes()).toContainEqual(["result", "null"]);
+    expect(outcomes()).toContainEqual(failure("down"));
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+  });
+
   test("that returns after its timeout is a failure", async () => {
     const { give, pass, outcomes } = workerOf({
       timeoutMs: 500,

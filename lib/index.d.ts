@@ -2114,7 +2114,7 @@ interface Activity {
     readonly name: string;
     /** Number of the attempt, from 1. An attempt that a stop or an outage has ended does not count. */
     readonly attempt: number;
-    /** Aborts at a cancellation, at the timeout, when the attempt's lock is lost, and when the grace of a close ends. */
+    /** Aborts at a cancellation, at the timeout, when the attempt's lock is lost, when the grace of a close ends, and after `run`. */
     readonly signal: AbortSignal;
     /** The attempt's lock, for the option `fence` of a write. Each attempt has a greater token. */
     readonly fence: {

@@ -15893,6 +15893,7 @@ import { create as create17 } from "@bufbuild/protobuf";
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
 var MAX_FAILURE_CHARACTERS2 = 500;
+var ATTEMPT_ENDED = new HedgerowError("canceled", "the attempt has ended");
 var REFUSED3 = { case: "refused", value: true };
 var INTERRUPTED = { case: "interrupted", value: true };
 var CRASHED = { case: "crashed", value: true };
@@ -16005,9 +16006,12 @@ class WorkerAttempt {
   #end(outcome) {
     if (this.#phase === "ended")
       return;
+    const hasBegun = this.#phase === "running";
     this.#phase = "ended";
     for (const timer of this.#timers)
       timer.cancel();
+    if (hasBegun)
+      this.#controller.abort(ATTEMPT_ENDED);
     this.onEnded(outcome);
   }
   #warn(message, fields) {

@@ -2689,6 +2689,18 @@ function pauseAfter(policy, attempt, random) {
 
 // src/testing/memory-activities.ts
 var import_node = require("#client");
+
+// src/portable/activities/worker-attempt.ts
+var import_protobuf = require("@bufbuild/protobuf");
+
+// src/gen/hedgerow/v1/hedgerow_pb.ts
+var import_codegenv2 = require("@bufbuild/protobuf/codegenv2");
+var import_wkt = require("@bufbuild/protobuf/wkt");
+
+// src/portable/activities/worker-attempt.ts
+var ATTEMPT_ENDED = new HedgerowError("canceled", "the attempt has ended");
+
+// src/testing/memory-activities.ts
 var END_RETRIES = { attempts: Infinity, firstPauseMs: 1000, longestPauseMs: 600000 };
 
 class MemoryActivities {
@@ -2767,6 +2779,7 @@ class MemoryActivities {
       activity.stored = afterFailure(activity, error, this.clock.nowMs());
       return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
     } finally {
+      activity.attempt?.abort(ATTEMPT_ENDED);
       activity.attempt = null;
     }
   }

@@ -2645,6 +2645,18 @@ function pauseAfter(policy, attempt, random) {
 
 // src/testing/memory-activities.ts
 import { HedgerowError as HedgerowError2 } from "#client";
+
+// src/portable/activities/worker-attempt.ts
+import { create } from "@bufbuild/protobuf";
+
+// src/gen/hedgerow/v1/hedgerow_pb.ts
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+
+// src/portable/activities/worker-attempt.ts
+var ATTEMPT_ENDED = new HedgerowError("canceled", "the attempt has ended");
+
+// src/testing/memory-activities.ts
 var END_RETRIES = { attempts: Infinity, firstPauseMs: 1000, longestPauseMs: 600000 };
 
 class MemoryActivities {
@@ -2723,6 +2735,7 @@ class MemoryActivities {
       activity.stored = afterFailure(activity, error, this.clock.nowMs());
       return activity.stored.canceled || rejectionIn(error) !== null ? null : { error };
     } finally {
+      activity.attempt?.abort(ATTEMPT_ENDED);
       activity.attempt = null;
     }
   }

@@ -8,6 +8,7 @@ import { ActivityTable } from "../../../src/actors/activities/dispatch/activity-
 import {
   activityRowOf,
   canceledActivity,
+  INVALID_ACTIVITY,
   type StoredActivity,
 } from "../../../src/actors/activities/stored-activity.ts";
 import {
@@ -285,6 +286,18 @@ test("an activity of an actor's former life never begins", () => {
   const [id = ""] = story.start(1, { life: "former" });
   expect(story.value(story.poll()).attempts).toEqual([]);
   story.pass(500);
+  expect(story.row(id)).toBeUndefined();
+});
+
+test("a damaged row stays for an operator while its actor has activities, and goes with the actor", () => {
+  const story = new DispatchStory();
+  const [id = ""] = story.start(1, { attempts: -1 });
+  story.value(story.poll({ waitMs: 500 }));
+  story.start(1);
+  story.pass(2_000);
+  expect(story.row(id)?.error).toBe(INVALID_ACTIVITY);
+  story.value(story.node.log.writer.remove("delete", KEY));
+  story.pass(2_000);
   expect(story.row(id)).toBeUndefined();
 });
 

@@ -60,7 +60,9 @@ export class OrphanSweeper {
     // A program that copies keys may write an activity before its actor.
     const oldest =
       life === undefined ? runtime.clock.wallMicros() - STATE_GRACE_MS * 1e3 : Infinity;
-    const orphans = activities.filter((each) => each.life !== life && each.timestamp < oldest);
+    // A damaged row has no life. Beside any marker it stays for an operator.
+    const hasActor = (each: TrackedActivity) => Boolean(life) && [life, ""].includes(each.life);
+    const orphans = activities.filter((each) => !hasActor(each) && each.timestamp < oldest);
     while (orphans.length > 0)
       await Promise.all(orphans.splice(0, GROUP).map((orphan) => this.#purge(orphan)));
   }

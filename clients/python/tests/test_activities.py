@@ -162,7 +162,8 @@ def test_a_closing_worker_begins_nothing_and_serves_the_calls_of_its_activities(
 def test_an_attempt_that_outlasts_the_grace_does_not_count_even_if_it_returns(
     server: Node, desk: Client, worker: Worker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hedgerow._activities.worker._LAST_CALLS_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._activities.worker._LAST_OUTCOMES_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._activities.worker._WITHDRAWAL_TIMEOUT", LONG)
     with worker(server.url, activity_grace=0.1):
         id = desk.begin("win")
     assert [(each.phase != "running", each.attempts) for each in desk.activities()] == [(True, 0)]
@@ -220,7 +221,7 @@ PROGRAM = f"""
 import asyncio, logging, sys
 sys.path.insert(0, {str(Path(__file__).parent)!r})
 import desks, hedgerow, hedgerow._activities.worker as worker, hedgerow._close_on_signal as signals
-worker._LAST_CALLS_TIMEOUT = signals._EXIT_TIMEOUT = signals._OWN_EXIT_TIMEOUT = 600
+worker._LAST_OUTCOMES_TIMEOUT = worker._WITHDRAWAL_TIMEOUT = signals._EXIT_TIMEOUT = signals._OWN_EXIT_TIMEOUT = 600
 options = dict(token=desks.FULL_TOKEN, timeout=600, activity_grace=0.1, close_on_signal=True)
 def threads():
     with hedgerow.attach(sys.argv[1], actors=[desks.Desk], **options) as node:

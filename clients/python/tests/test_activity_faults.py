@@ -58,7 +58,7 @@ def test_a_close_returns_the_attempts_of_its_open_call(
     proxy: StreamingProxy, desk: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("hedgerow._activities.worker._RESPONSE_TIMEOUT", LONG)
-    monkeypatch.setattr("hedgerow._activities.worker._LAST_CALLS_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._activities.worker._WITHDRAWAL_TIMEOUT", LONG)
     with threads_worker(proxy.url) as close:
         until(lambda: polls_of(proxy))
         proxy.held.add(ACQUIRE)

@@ -21,8 +21,8 @@ _MAX_BYTES = 256 * 1024
 """Maximum bytes of a request with several outcomes. That is well below the 1 MiB that nginx accepts by default."""
 _MAX_IN_FLIGHT = 2
 """The node works on one request while the next travels. More would make the requests smaller."""
-_SLOW_REQUEST = 1
-"""Seconds after which a request is also sent to another node. A closing process has time for one such duplicate."""
+_SLOW_REQUEST, _SLOW_OUTCOME = 1, 0.01
+"""Seconds for a request, and for each of its outcomes, after which it is also sent to another node."""
 _TIMEOUT = 10
 """Seconds for one request."""
 
@@ -88,9 +88,10 @@ class OutcomeSender:
     async def _send(self, batch: _Queue) -> None:
         """Makes one attempt, and empties the batch if it succeeds."""
         request = pb.FinishActivitiesRequest(attempts=[finished for finished, _ in batch.values()])
+        slow_time = _SLOW_REQUEST + _SLOW_OUTCOME * len(batch)
         try:
             await self._retries.race(
-                _SLOW_REQUEST, lambda: self._calls.attempt(Service.finish_activities, request, _TIMEOUT)
+                slow_time, lambda: self._calls.attempt(Service.finish_activities, request, _TIMEOUT)
             )
         except HedgerowError as error:
             if error.code == "too_large":

@@ -37,8 +37,10 @@ _MIN_IDLE_TIME = 0.02
 """Minimum seconds from one call to the next, if two in a row have had no attempt. A node must not cause a busy loop."""
 _FAILURE_MEMORY = 60
 """Seconds for which later calls list a failed one."""
-_LAST_CALLS_TIMEOUT = 2
-"""Seconds that a closing process waits for its last outcomes to be stored."""
+_WITHDRAWAL_TIMEOUT = 2
+"""Seconds that a closing process waits for a node to take back the attempts of its aborted call."""
+_LAST_OUTCOMES_TIMEOUT = 5
+"""Seconds after the grace in which attempts end, and their outcomes are stored. There may be thousands."""
 _MAX_PROCESS_BYTES = 256
 _ID_LENGTH = 36
 
@@ -109,9 +111,9 @@ class ActivityWorker:
             await wait_for_event(self._idle, self.grace)
         for attempt in list(self._attempts.values()):
             attempt.signal(_stopped_error(), CLOSE_STOP_TIMEOUT)
-        deadline = now() + _LAST_CALLS_TIMEOUT + (0 if self._idle.is_set() else CLOSE_STOP_TIMEOUT)
-        for event in (self._has_withdrawn, self._idle):
-            await wait_for_event(event, deadline - now())
+        deadline = now() + _LAST_OUTCOMES_TIMEOUT
+        await wait_for_event(self._has_withdrawn, _WITHDRAWAL_TIMEOUT)
+        await wait_for_event(self._idle, deadline - now())
         if self._unstored:
             logger.warning("the outcomes of %d activities are not stored, so they will run again", self._unstored)
         tasks, self._polling = [task for task in (self._polling, self._sentinel) if task is not None], None

@@ -56,7 +56,7 @@ const LATENCY: readonly Metric[] = [
 
 /** The first case's warm-up lets each runtime compile its code. Later cases have the same processes. */
 const INPUTS = [
-  { title: "small inputs", bytes: 64, warmUpSeconds: 8 },
+  { title: "small inputs", bytes: 64, warmUpSeconds: 10 },
   { title: "large inputs", bytes: 60_000, warmUpSeconds: 1 },
 ] as const;
 

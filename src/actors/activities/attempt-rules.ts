@@ -13,7 +13,8 @@ const SUSPECT_AFTER = 2;
 const MAX_BLAMED = 2;
 /** Crashes in a row that stop an activity in any case. */
 const MAX_CRASHES = 16;
-const FIRST_ALONE_MS = 250;
+/** Milliseconds for which a suspect runs alone. Its worker gets no other attempt meanwhile, so the time has a limit. */
+const ALONE_MS = { first: 250, longest: 256_000 } as const;
 const CRASH_ERROR = "its process has ended or stalled during the attempt";
 
 export type AttemptOutcome =
@@ -30,7 +31,8 @@ interface RuleInputs {
 
 /** Milliseconds for which the next attempt's worker gets no other new attempt; 0 for an activity that is no suspect. */
 export function aloneMsOf({ unended = 0 }: StoredActivity): number {
-  return unended < SUSPECT_AFTER ? 0 : FIRST_ALONE_MS * 4 ** (unended - SUSPECT_AFTER);
+  if (unended < SUSPECT_AFTER) return 0;
+  return Math.min(ALONE_MS.longest, ALONE_MS.first * 4 ** (unended - SUSPECT_AFTER));
 }
 
 export function begunActivity(activity: StoredActivity, attempt: HeldAttempt): StoredActivity {

@@ -4,15 +4,18 @@ import logging
 import signal
 import sys
 import threading
+import time
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import pytest
 from attached import attach_node
 from desks import FLAGS, WORKERS, Client, Desk, Worker, gates, threads_worker
-from nodes import LONG, Node, connect, program, raises, until
+from nodes import FULL_TOKEN, LONG, Node, connect, program, raises, until
+
+import hedgerow
 
 
 @pytest.fixture(scope="module")
@@ -159,7 +162,8 @@ def test_a_closing_worker_begins_nothing_and_serves_the_calls_of_its_activities(
 def test_an_attempt_that_outlasts_the_grace_does_not_count_even_if_it_returns(
     server: Node, desk: Client, worker: Worker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hedgerow._activities.worker._LAST_CALLS_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._activities.worker._LAST_OUTCOMES_TIMEOUT", LONG)
+    monkeypatch.setattr("hedgerow._activities.worker._WITHDRAWAL_TIMEOUT", LONG)
     with worker(server.url, activity_grace=0.1):
         id = desk.begin("win")
     assert [(each.phase != "running", each.attempts) for each in desk.activities()] == [(True, 0)]
@@ -186,6 +190,16 @@ def test_a_revoked_lock_refuses_the_attempts_write_and_signals_it(
     assert errors_in(caplog) == []
 
 
+def test_a_node_that_responds_at_once_causes_no_busy_loop(server: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hedgerow._activities.worker.MAX_ACTIVITY_WAIT", 0)
+    monkeypatch.setattr("hedgerow._activities.worker._MIN_IDLE_TIME", LONG, raising=False)
+    with hedgerow.attach(server.url, actors=[Desk], token=FULL_TOKEN, timeout=LONG) as node:
+        worker = cast(Any, node)._async._activities
+        until(lambda: worker._sequence >= 2)
+        time.sleep(0.5)
+        assert worker._sequence == 2
+
+
 def test_a_result_reaches_another_node_if_the_workers_first_is_paused(tmp_path: Path, worker: Worker) -> None:
     with attach_node(tmp_path, *FLAGS, lease=4) as first, attach_node(tmp_path, *FLAGS, lease=4) as second:
         with worker([second.url, first.url]), connect(first.url) as cluster:
@@ -207,7 +221,7 @@ PROGRAM = f"""
 import asyncio, logging, sys
 sys.path.insert(0, {str(Path(__file__).parent)!r})
 import desks, hedgerow, hedgerow._activities.worker as worker, hedgerow._close_on_signal as signals
-worker._LAST_CALLS_TIMEOUT = signals._EXIT_TIMEOUT = signals._OWN_EXIT_TIMEOUT = 600
+worker._LAST_OUTCOMES_TIMEOUT = worker._WITHDRAWAL_TIMEOUT = signals._EXIT_TIMEOUT = signals._OWN_EXIT_TIMEOUT = 600
 options = dict(token=desks.FULL_TOKEN, timeout=600, activity_grace=0.1, close_on_signal=True)
 def threads():
     with hedgerow.attach(sys.argv[1], actors=[desks.Desk], **options) as node:

@@ -14,7 +14,7 @@ export interface ActorCall {
   readonly maxReplyBytes: number;
   /** Whether it shares no chain: it is a handler's, or one of its chains has failed as a whole. */
   runsAlone: boolean;
-  /** The error of a chain with this call whose process has died. The call may be the cause, so no other node may get it. */
+  /** The error of a chain with this call whose process has died. The call may be the cause, so it joins no further chain at any owner. */
   crash: HedgerowError | null;
 }
 

@@ -13,15 +13,20 @@ import { RecentMap } from "../../runtime/recent-map.ts";
 const MAX_CHAIN_IDS = 80;
 /** Maximum keys whose chains' lengths are remembered, and maximum slow methods. */
 const MAX_REMEMBERED = 4_096;
-/** The part of a method's last long duration that still counts after a further call. */
-const DECAY = 0.8;
+/** Milliseconds of a delivery above which its methods may be slow. Only a chain's result tells a handler's time from that of its trip. */
+const SLOW_TRIP_MS = 100;
+/** Maximum calls of a slow method that join no chain. */
+const MAX_LONE_CALLS = 16;
 const NONE: readonly WaitingCall[] = [];
 
 /** Chooses the waiting calls that follow a step in its chain. */
 export class ChainPlanner {
   /** The number of followers to offer, for the keys whose last chain ran only some of them. */
   readonly #lengths = new RecentMap<string, number>(MAX_REMEMBERED);
-  /** The recent milliseconds of the methods that would delay the replies before them, by prefix and name. */
+  /**
+   * The methods that may be slow, by prefix and name. They follow no other method, whose reply they would delay. For this
+   * number of calls they also follow none of their own. After that, a chain measures them again.
+   */
   readonly #slowMethods = new RecentMap<string, number>(MAX_REMEMBERED);
 
   /** The calls at the front of the key's queue that may follow `head`. */
@@ -34,7 +39,8 @@ export class ChainPlanner {
     for (const waiting of head.waitingCalls()) {
       const { data, callId, runsAlone } = waiting.call;
       bytes += data.length;
-      if (runsAlone || bytes > MAX_CHAIN_BYTES || this.#isSlow(prefix, data)) break;
+      if (runsAlone || bytes > MAX_CHAIN_BYTES) break;
+      if (!this.#mayFollow(prefix, head.call.data, data)) break;
       if (callId !== undefined) {
         ids ??= new Set(head.call.callId && [head.call.callId.id]);
         if (ids.has(callId.id) || ids.size >= MAX_CHAIN_IDS) break;
@@ -57,9 +63,10 @@ export class ChainPlanner {
     else if (length !== undefined && 4 * length >= MAX_CHAIN_CALLS) this.#lengths.delete(key);
     else if (length !== undefined) this.#lengths.set(key, Math.max(length, 4 * steps.length));
     for (const [i, { durationMs }] of steps.entries()) {
-      if (durationMs <= MAX_CHAIN_MS && this.#slowMethods.size === 0) continue;
-      const method = methodOf(prefix, messages[i] as Uint8Array);
-      this.#record(method, Math.max(durationMs, DECAY * (this.#slowMethods.get(method) ?? 0)));
+      const data = messages[i] as Uint8Array;
+      const loneCalls = Math.min(MAX_LONE_CALLS, Math.floor(durationMs / MAX_CHAIN_MS));
+      if (loneCalls > 0) this.#slowMethods.set(methodOf(prefix, data), loneCalls);
+      else this.#countCall(prefix, data, true);
     }
   }
 
@@ -68,21 +75,30 @@ export class ChainPlanner {
     this.#lengths.set(key, 1);
   }
 
-  /** Learns from a call without followers. `roundTripMs` includes its way, so it shows only that a method is fast. */
-  onLoneCall(prefix: string, data: Uint8Array, roundTripMs: number): void {
+  /** Learns from a delivery of these messages that has given no chain's result: a lone call, or a chain that has failed. */
+  onTrip(prefix: string, messages: readonly Uint8Array[], tripMs: number): void {
+    for (const data of messages) {
+      if (tripMs > SLOW_TRIP_MS) {
+        const method = methodOf(prefix, data);
+        if (!this.#slowMethods.has(method)) this.#slowMethods.set(method, 0);
+      }
+      if (messages.length === 1) this.#countCall(prefix, data, tripMs <= MAX_CHAIN_MS);
+    }
+  }
+
+  #mayFollow(prefix: string, first: Uint8Array, data: Uint8Array): boolean {
+    if (this.#slowMethods.size === 0) return true;
+    const method = methodOf(prefix, data);
+    const loneCalls = this.#slowMethods.get(method);
+    return loneCalls === undefined || (loneCalls === 0 && method === methodOf(prefix, first));
+  }
+
+  #countCall(prefix: string, data: Uint8Array, wasFast: boolean): void {
     if (this.#slowMethods.size === 0) return;
     const method = methodOf(prefix, data);
-    const recentMs = this.#slowMethods.get(method) ?? 0;
-    if (roundTripMs < recentMs) this.#record(method, Math.max(roundTripMs, DECAY * recentMs));
-  }
-
-  #isSlow(prefix: string, data: Uint8Array): boolean {
-    return this.#slowMethods.size > 0 && this.#slowMethods.has(methodOf(prefix, data));
-  }
-
-  #record(method: string, ms: number): void {
-    if (ms > MAX_CHAIN_MS) this.#slowMethods.set(method, ms);
-    else this.#slowMethods.delete(method);
+    const loneCalls = this.#slowMethods.get(method) ?? 0;
+    if (loneCalls > 0) this.#slowMethods.set(method, loneCalls - 1);
+    else if (wasFast) this.#slowMethods.delete(method);
   }
 }
 

@@ -226,21 +226,17 @@ export class MessageSteps {
       }
       end = thrownVerdictOf(thrown);
     }
+    const { chain, traceparent } = end instanceof HedgerowError ? {} : end;
+    const messages = links.map((link) => link.call.data);
+    if (chain === undefined) this.#planner.onTrip(prefix, messages, clock.now() - sentAt);
+    else this.#planner.onChain(prefix, context.key, messages, chain);
     checkWanted(message);
     if (end instanceof HedgerowError && end.code !== "rejected" && end.code !== "handler_failed")
       throw end;
-    const { chain, traceparent } = end instanceof HedgerowError ? {} : end;
     if (chain === undefined) {
-      this.#planner.onLoneCall(prefix, call.data, clock.now() - sentAt);
       if (links.length > 1) this.#planner.onIgnoredFollowers(context.key);
       return [end];
     }
-    this.#planner.onChain(
-      prefix,
-      context.key,
-      links.map((link) => link.call.data),
-      chain,
-    );
     return chain.map((step, i) => endOfStep(step, links[i] as ChainLink, traceparent));
   }
 

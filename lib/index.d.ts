@@ -2049,7 +2049,10 @@ interface KeyStep<Node = ClusterMember, AlarmName extends string = string, Start
     readonly key: string;
     /** Number of the attempt of this message or alarm, from 1. */
     readonly attempt: number;
-    /** Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. */
+    /**
+     * Aborts when the sender leaves, the alarm's time is over, or the key moves. The step then changes nothing. Calls that
+     * have waited for the key together may share the signal of the first.
+     */
     readonly signal: AbortSignal;
     /** Start of the step by the node's clock. In `onAlarm` it is not before the alarm's time. Tests can set it. */
     readonly time: Date;

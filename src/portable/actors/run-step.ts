@@ -32,7 +32,7 @@ export interface KeyStateRunnerOptions {
   readonly random: Pick<Random, "id">;
   readonly logger: Logger;
   /** Runs a follower's step in its caller's trace, and outside that of the chain's first call. */
-  readonly inTraceOf?: <T>(follower: Follower, run: () => T) => T;
+  readonly inTraceOf?: (<T>(follower: Follower, run: () => T) => T) | undefined;
 }
 
 type RunnableKeyState = CheckedKeyState & { readonly warnings: FieldWarnings };

@@ -36,7 +36,11 @@ test("in a mixed cluster each call of a busy actor runs once, and takes effect o
       return String(++hits.count);
     },
   };
-  const pure = { ...LONG, logger: silentLogger, keyStates: { "hits/": keyState({ ...handlers, pure: true }) } };
+  const pure = {
+    ...LONG,
+    logger: silentLogger,
+    keyStates: { "hits/": keyState({ ...handlers, pure: true }) },
+  };
   /** Sends this method of a worker of the newer node through the older one. */
   const through = (method: string) => (input: string | URL | Request, init?: RequestInit) => {
     const url = String(input);
@@ -65,7 +69,10 @@ test("in a mixed cluster each call of a busy actor runs once, and takes effect o
       const before = runs.length;
       const calls = Array.from({ length }, (_, i) => client.sendToOwner(key, "", { id: `${i}` }));
       const counts = (await Promise.all(calls)).map((reply) => Number(textOf(reply)));
-      expect(counts.sort((a, b) => a - b), key).toEqual(Array.from({ length }, (_, i) => i + 1));
+      expect(
+        counts.sort((a, b) => a - b),
+        key,
+      ).toEqual(Array.from({ length }, (_, i) => i + 1));
       expect(runs.length - before, key).toBe(length);
     }
     if (new Set(runs).size < runs.length) withChains.push(name);

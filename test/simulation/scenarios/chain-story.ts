@@ -66,7 +66,8 @@ export class ChainStory extends WorkerStory {
     const config = { limits: { ...DEFAULT_STREAM_LIMITS, maxMessageBytes: MAX_REPLY_BYTES } };
     const has = (wanted: Deployment) => () => deployment === wanted;
     super({ nodes: 0, workers: has("workers"), attach: has("sidecars") }, config);
-    if (deployment === "the library") Object.assign(config, { stepRunner: this.#runnerOf(() => {}) });
+    if (deployment === "the library")
+      Object.assign(config, { stepRunner: this.#runnerOf(() => {}) });
     const nodes = ["10.0.0.1:8080", "10.0.0.2:8080"].map((address) => this.cluster.add(address));
     this.settledLeader();
     for (const node of nodes) this.addProcess(node);
@@ -107,7 +108,11 @@ export class ChainStory extends WorkerStory {
 
   /** Begins a call, and passes the time in which it reaches the owner. */
   call(given: string | Call): OpenCall {
-    const { words, method = "run", ...options } = typeof given === "string" ? { words: given } : given;
+    const {
+      words,
+      method = "run",
+      ...options
+    } = typeof given === "string" ? { words: given } : given;
     const message = JSON.stringify({ method, args: [words] });
     const call: OpenCall = {};
     const end = (value: unknown, message?: string) => Object.assign(call, { end: value, message });
@@ -199,8 +204,7 @@ export class ChainStory extends WorkerStory {
       if (word === "add") counter.count++;
       if (word === "grow") counter.activity = "x".repeat(number);
       if (word === "alarm") step.setAlarm(number);
-      if (word === "start")
-        for (let i = 0; i < number; i++) counter.activity = step.start("mail");
+      if (word === "start") for (let i = 0; i < number; i++) counter.activity = step.start("mail");
       if (word === "cancel") step.cancel(counter.activity);
       if (word === "delete") step.delete();
       if (word === "sleep") await this.sleep(number);

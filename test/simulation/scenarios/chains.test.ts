@@ -3,6 +3,7 @@ import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { markerOf } from "../../../src/actors/activities/activity-marker.ts";
 import { NAMED_ALARM_ROWS, parseNamedAlarms } from "../../../src/actors/alarms/stored-alarm.ts";
 import { HedgerowError } from "../../../src/errors.ts";
+import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { ChainStory, DEPLOYMENTS, MAX_REPLY_BYTES } from "./chain-story.ts";
 import { KEY, PREFIX } from "./step-story.ts";
@@ -49,8 +50,18 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
     using _ = delayCommits(story, 100);
     const stored: unknown[] = [];
     story.hook = async () => stored.push((await story.sender.core.log.get(KEY))[0]?.value);
-    expect(story.chain("", "add reject", "add", "hook", "add", "add")).toEqual([0, "no 1", 1, 1, 2, 3]);
-    expect([story.lengths, story.versions]).toEqual([[3, 2, 1], [1, 2, 3]]);
+    expect(story.chain("", "add reject", "add", "hook", "add", "add")).toEqual([
+      0,
+      "no 1",
+      1,
+      1,
+      2,
+      3,
+    ]);
+    expect([story.lengths, story.versions]).toEqual([
+      [3, 2, 1],
+      [1, 2, 3],
+    ]);
     expect(stored).toEqual([expect.stringContaining('"count":1')]);
   });
 
@@ -81,17 +92,21 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
     expect(story.lengths).toEqual([3, 1, 1, 1]);
   });
 
-  test("the ids of a chain cost one read and one commit, and each retry gets its own result", () => {
+  test("the ids of a chain are read together and share one commit, and each retry gets its own result", () => {
     const story = new ChainStory(deployment);
     const calls = [withId("a"), withId("b", "add reject"), withId("c"), withId("d", "fail")];
-    story.hold();
-    const open = calls.map((call) => story.call(call));
-    story.release();
-    story.until("the first call has ended", 1_000, () => story.metrics.messages.unchanged === 2);
     using commits = spyOnCommits(story);
-    story.recordTrace();
-    expect(story.endsOf(open)).toEqual([1, "no 2", 2, "handler_failed"]);
-    expect([story.count(/store get/), commits.mock.calls.length]).toEqual([1, 1]);
+    const { reader } = story.owner.core.log;
+    const get = reader.get.bind(reader);
+    const readTimes: number[] = []; // on PostgreSQL the reads of one tick share a statement
+    using _ = spyOn(reader, "get").mockImplementation((...read) => {
+      if (read[0].startsWith(CALL_ROWS)) readTimes.push(story.now);
+      return get(...read);
+    });
+    expect(story.chain(...calls)).toEqual([1, "no 2", 2, "handler_failed"]);
+    expect([readTimes.length, new Set(readTimes).size, commits.mock.calls.length]).toEqual([
+      4, 1, 1,
+    ]);
     expect(story.chain(...calls.toReversed())).toEqual(["handler_failed", 2, "no 2", 1]);
     expect(story.runs).toEqual(["fail"]);
   });
@@ -107,7 +122,13 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
 
   test("later steps see a chain's alarm, which is stored with it", () => {
     const story = new ChainStory(deployment);
-    expect(story.chain("alarm:5000", "alarmIn", "alarm:9000 fail", "alarmIn", "add")).toEqual([0, 5_000, "handler_failed", 5_000, 1]);
+    expect(story.chain("alarm:5000", "alarmIn", "alarm:9000 fail", "alarmIn", "add")).toEqual([
+      0,
+      5_000,
+      "handler_failed",
+      5_000,
+      1,
+    ]);
     expect(story.lengths).toEqual([5]);
     story.pass(5_500);
     expect(story.counter).toMatchObject({ count: 1, rings: 1 });
@@ -196,7 +217,12 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
     const story = new ChainStory(deployment);
     using _ = spyOnCommits(story).mockRejectedValueOnce(new HedgerowError("timeout", "late"));
     const unknown = "outcome_unknown";
-    expect(story.chain("add", "reject", "add alarm:0", "add")).toEqual([unknown, unknown, unknown, 1]);
+    expect(story.chain("add", "reject", "add alarm:0", "add")).toEqual([
+      unknown,
+      unknown,
+      unknown,
+      1,
+    ]);
   });
 
   test("if the key moves while a chain runs, each call takes effect once, at the next owner", () => {
@@ -219,14 +245,23 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
     void former.core.owners.participate(false);
     expect(story.endsOf(calls)).toEqual([1, 2, 3]);
     story.pass(3_000);
-    expect([story.runs.length, story.counter?.count, story.owner === former]).toEqual([3, 3, false]);
+    expect([story.runs.length, story.counter?.count, story.owner === former]).toEqual([
+      3,
+      3,
+      false,
+    ]);
   });
 
   test("a call whose sender has left, or whose time is over, never begins", () => {
     const story = new ChainStory(deployment);
     const stop = new AbortController();
     story.hold();
-    const calls = ["add", { words: "left", signal: stop.signal }, { words: "late", timeoutMs: 100 }, "add"].map((call) => story.call(call));
+    const calls = [
+      "add",
+      { words: "left", signal: stop.signal },
+      { words: "late", timeoutMs: 100 },
+      "add",
+    ].map((call) => story.call(call));
     stop.abort();
     story.pass(200);
     story.release();
@@ -241,7 +276,11 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
       stop.abort();
       return story.sleep(100);
     });
-    expect(story.chain({ words: "add", signal: stop.signal }, "add", "hook add")).toEqual(["canceled", 1, 2]);
+    expect(story.chain({ words: "add", signal: stop.signal }, "add", "hook add")).toEqual([
+      "canceled",
+      1,
+      2,
+    ]);
     expect(story.counter?.count).toBe(2);
   });
 
@@ -249,7 +288,11 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
     const story = new ChainStory(deployment);
     using _ = delayCommits(story, 1_000);
     const stop = new AbortController();
-    const calls = story.begin({ words: "add", signal: stop.signal }, { words: "add", timeoutMs: 500 }, "add");
+    const calls = story.begin(
+      { words: "add", signal: stop.signal },
+      { words: "add", timeoutMs: 500 },
+      "add",
+    );
     story.pass(100);
     stop.abort();
     expect(story.endsOf(calls)).toEqual(["canceled", "timeout", 3]);
@@ -292,9 +335,18 @@ describe.each([...DEPLOYMENTS])("with %s", (deployment) => {
     const { metrics } = story;
     story.chain("add", { method: "other", words: "add sleep:10" }, "reject", "fail", "add");
     // The two unchanged steps have prepared the chain.
-    expect(metrics.messages).toEqual({ stored: 3, rejected: 1, failed: 1, unchanged: 2, discarded: 0, unknown: 0 });
+    expect(metrics.messages).toEqual({
+      stored: 3,
+      rejected: 1,
+      failed: 1,
+      unchanged: 2,
+      discarded: 0,
+      unknown: 0,
+    });
     const seconds = (name: string) => metrics.durations.histogramOf(PREFIX, "call", name, true);
-    expect(["run", "other"].map((name) => seconds(name).counts.reduce((a, b) => a + b))).toEqual([5, 1]);
+    expect(["run", "other"].map((name) => seconds(name).counts.reduce((a, b) => a + b))).toEqual([
+      5, 1,
+    ]);
     expect(seconds("other").sum).toBeCloseTo(0.01, 4);
   });
 });
@@ -332,7 +384,10 @@ describe.each(["sidecars", "workers"] as const)("with %s", (deployment) => {
     const after = [story.call("add"), story.call("add")];
     story.release();
     story.value(nested);
-    expect([story.endsOf([...before, ...after]), story.lengths]).toEqual([[1, 2, 4, 5], [2, 1, 2]]);
+    expect([story.endsOf([...before, ...after]), story.lengths]).toEqual([
+      [1, 2, 4, 5],
+      [2, 1, 2],
+    ]);
   });
 });
 

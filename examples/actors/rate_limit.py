@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 import hedgerow
 
 
-@hedgerow.actor("limits/")
+@hedgerow.actor("limits/", pure=True)
 @dataclass
 class RateLimit:
     window_end: datetime | None = None

@@ -38,6 +38,7 @@ class ActorOptions(NamedTuple):
     dropped_fields: Iterable[str]
     alarm_timeout: Seconds | None
     max_concurrent_alarms: int | None
+    pure: bool
 
 
 class ActorDeclaration:
@@ -66,6 +67,7 @@ class ActorDeclaration:
             version=options.version,
             migrate=options.migrate,
             dropped_fields=options.dropped_fields,
+            pure=options.pure,
         )
         self.key_state._activities = _activities_by_name(kind, activities)
         if on_alarm is not None:

@@ -101,12 +101,15 @@ def actor[Actor](
     dropped_fields: Iterable[str] = (),
     alarm_timeout: Seconds | None = None,
     max_concurrent_alarms: int | None = None,
+    pure: bool = False,
 ) -> Callable[[type[Actor]], type[Actor]]:
     """Makes a dataclass or pydantic model a durable actor: each key under `prefix` has one stored instance.
 
     Senders call its functions with `@hedgerow.method`, one at a time for each key. Its alarm calls
     `on_alarm(self, step)`, and `@hedgerow.alarm` declares further alarms. Slow work belongs in a `@hedgerow.activity`.
     Either all of these functions are async, for `attach_async`, or none. Any client can call either kind.
+
+    If the methods touch nothing but `self` and the step, pass `pure=True`. A busy key then handles far more calls.
 
     Raises TypeError for a field, parameter or result that has no JSON. If an annotation names a class that the module
     defines later, the check waits for the actor's first use. The options are those of `KeyState`.
@@ -128,9 +131,10 @@ def actor[Actor](
     if isinstance(prefix, type):
         raise TypeError('@hedgerow.actor needs a prefix: write @hedgerow.actor("auctions/")')
     check_text(prefix=prefix)
+    options = ActorOptions(prefix, version, migrate, dropped_fields, alarm_timeout, max_concurrent_alarms, pure)
 
     def decorate(kind: type[Actor]) -> type[Actor]:
-        declare(kind, ActorOptions(prefix, version, migrate, dropped_fields, alarm_timeout, max_concurrent_alarms))
+        declare(kind, options)
         return kind
 
     return decorate

@@ -27,7 +27,7 @@ from .._transport.token_source import Token
 from .._types import Fence, Member
 from .fences import refusing_none_fence
 from .grant import Grant
-from .handler_call import Handler, current_callers
+from .handler_call import Handler, check_not_pure, current_callers
 from .process import AttachedProcess, AttachWait
 from .runners import HandlerRunner
 from .sigterm import handling_sigterm
@@ -212,13 +212,14 @@ class AsyncAttachedCluster(AsyncCluster):
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
         Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys. A worker
-        owns none, and raises `not_supported`.
+        owns none, and raises `not_supported`. In a method of a pure actor it raises RuntimeError.
 
         Example:
             if owned := node.owned("document-1"):
                 await node.put("document-1", "text", fence=owned)
         """
         check_type(str, key=key)
+        check_not_pure("owned")
         return self._process.owned(key)
 
     async def while_leader(self, task: Callable[[Term[asyncio.Event]], object]) -> Background:

@@ -243,7 +243,7 @@ class AttachedCluster(Cluster):
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
         Only a process with `on_key`, `actors`, `key_states`, `while_owner` or `observe_owned` owns keys. A worker
-        owns none, and raises `not_supported`.
+        owns none, and raises `not_supported`. In a method of a pure actor it raises RuntimeError.
 
         Example:
             if owned := node.owned("document-1"):

@@ -12,7 +12,7 @@ from .grant import LEADERSHIP, WORK_STOP_TIMEOUT
 from .handler_call import Handler, HandlerCall, kind_of_step
 from .result_sender import Refusal
 from .runners import HandlerRunner
-from .step_handlers import MISSING_STEP_HANDLER
+from .step_handlers import missing_step_handler
 
 _CANCEL_DELAY = WORK_STOP_TIMEOUT / 2
 """Seconds for which a handler may continue after the loss of its grant. A planned move then fails no quick message."""
@@ -103,7 +103,7 @@ class Dispatcher:
         if delivery.step is None:
             names = _MESSAGE_HANDLERS if delivery.stream is None else _STREAM_HANDLERS
             return self._handlers.get(names.get(delivery.kind, ""))
-        return self._step_handlers.get(delivery.step.prefix, MISSING_STEP_HANDLER)
+        return self._step_handlers.get(delivery.step.prefix) or missing_step_handler(delivery.step.prefix)
 
     def _start(self, call: HandlerCall) -> None:
         if call.grant is not None and not call.grant.announced.is_set():

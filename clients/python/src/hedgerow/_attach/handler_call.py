@@ -5,13 +5,12 @@ import contextvars
 import inspect
 import math
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
-
-from opentelemetry import context, propagate
 
 from .._activities.declaration import ending_word_of
 from .._errors import HedgerowError
+from .._from_wire import time_of, time_of_ms
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._handler_reply import bytes_of_reply
 from .._log import logger
@@ -22,10 +21,12 @@ from .._runtime.clock import now
 from .._runtime.program_failure import ProgramFailure
 from .._runtime.signal import Signal
 from .._runtime.timers import Timer
-from .._states.step_runner import StepResult
+from .._states.step_runner import StepRequest, StepResult, impure_use_error
+from .._transport.trace_headers import join_trace
 from .attachment import Attachment
+from .chain import BadReply, Chain, ChainedStep
 from .grant import Grant
-from .result_sender import Failure, Outcome, Refusal, Reply
+from .result_sender import ChainedOutcome, ChainOutcome, Failure, Outcome, Refusal, Reply
 from .runners import HandlerKind, NoThreadError
 from .types import KeyMessage, LeaderMessage, LeaderStreamContext, Message, StreamContext
 
@@ -43,6 +44,9 @@ _current: contextvars.ContextVar[HandlerCall] = contextvars.ContextVar("hedgerow
 class Handler:
     name: str
     function: Callable[[Any, Any], object]
+    is_pure: bool = field(default=False, kw_only=True)
+    is_async: bool = field(default=False, kw_only=True)
+    """Only a handler of steps sets these two."""
 
     def message_handler_name(self, data: bytes) -> str:
         """How errors name the function that gets this message of a state."""
@@ -53,6 +57,12 @@ def current_callers(node: object) -> str | None:
     """Returns the callers of the message that the current thread or task handles for this client."""
     call = _current.get(None)
     return call.delivery.callers if call is not None and call.node is node and not call.has_ended else None
+
+
+def check_not_pure(what: str) -> None:
+    """Raises RuntimeError if the current thread or task runs a method of a pure actor."""
+    if (call := _current.get(None)) is not None and call.is_pure and not call.has_ended:
+        raise impure_use_error(what)
 
 
 def kind_of_step(step: pb.StepInput) -> str:
@@ -84,11 +94,13 @@ class HandlerCall:
         self._handler = handler
         self._failure: ProgramFailure | None = None
         """Set if `invoke` has raised."""
+        self._chain: Chain | None = None
         self._on_lost = on_lost
         self._source = source = attachment.ended if grant is None else grant.lost
         self.lost = Signal(lambda: source.reason, source.expiry_checks)
         timeout = delivery.timeout_ms / 1000 if delivery.stream is None else math.inf
-        self._deadline = now() + timeout
+        self._arrived_at = now()
+        self._deadline = self._arrived_at + timeout
         self._start_by = self._deadline
         if self._is_attempt:
             wait = max(_MIN_ALARM_WAIT, _ALARM_WAIT_SHARE * timeout)
@@ -102,6 +114,12 @@ class HandlerCall:
     def timeout(self) -> float:
         """Seconds until the sender's timeout."""
         return max(0, self._deadline - now())
+
+    @property
+    def is_pure(self) -> bool:
+        """Whether this is a message to a pure actor. Its alarms and the ends of its activities may have effects."""
+        step = self.delivery.step
+        return self._handler.is_pure and step is not None and not step.is_alarm and step.activity_end is None
 
     @property
     def kind(self) -> HandlerKind:
@@ -130,7 +148,7 @@ class HandlerCall:
         """Calls the handler on its thread. Reads its reply or error there too, which may run the program's code."""
         try:
             returned = self._call_handler(lost)
-            if returned is None or isinstance(returned, StepResult) or inspect.isawaitable(returned):
+            if returned is None or isinstance(returned, StepResult | Chain) or inspect.isawaitable(returned):
                 return returned
             return self._reply_of(returned)
         except BaseException as error:
@@ -143,8 +161,9 @@ class HandlerCall:
         if grant is not None and (now() >= self._start_by or self.lost.is_set()):
             return None
         _current.set(self)
-        if delivery.traceparent:
-            context.attach(propagate.extract({"traceparent": delivery.traceparent, "tracestate": delivery.tracestate}))
+        if delivery.step is not None:
+            return self._invoke_step(delivery.step, lost)
+        join_trace(delivery.traceparent, delivery.tracestate)
         if delivery.stream is not None:
             return self._invoke_stream(delivery.stream, lost)
         fields = (delivery.id, delivery.attempt, delivery.from_, timeout, self.node)
@@ -156,13 +175,14 @@ class HandlerCall:
         else:
             message = LeaderMessage(grant.name, grant.token, lost, *fields)
         self.has_started = True
-        return self._handler.function(delivery.data if delivery.step is None else delivery, message)
+        return self._handler.function(delivery.data, message)
 
     def finish(self, reply: object, error: BaseException | None) -> None:
         self.has_ended, self.cancel = True, None
         self._cancel_timer()
         self._source.remove_listener(self._follow_source)
         outcome, self._failure = self._outcome_of(reply, error), None  # the error's stack refers to this call
+        self._chain = None
         if isinstance(outcome, Failure) and self.attachment.node.is_worker:
             outcome = outcome._replace(was_interrupted=self._was_interrupted(error))
         self.attachment.results.add(self.delivery.number, outcome)
@@ -170,12 +190,30 @@ class HandlerCall:
             self.grant.release()
 
     def warn_if_discarded(self, returned: object) -> None:
-        if isinstance(returned, StepResult) and (reason := self.lost.reason):
+        if isinstance(returned, StepResult | Chain) and (reason := self.lost.reason):
             logger.warning("%s has ended too late, so its state was not stored: %s", self._name, reason.message)
 
     def _was_interrupted(self, error: BaseException | None) -> bool | None:
         """None after a cancellation without a loss, since the end of `asyncio.run` cancels before the client closes."""
         return self._source.is_set() or (None if isinstance(error, asyncio.CancelledError) else False)
+
+    def _invoke_step(self, step: pb.StepInput, lost: Any) -> object:
+        delivery, handler = self.delivery, self._handler
+        request = _request_of(delivery, step, lost, self.node)
+        self.has_started = True
+        if not delivery.followers:
+            join_trace(delivery.traceparent, delivery.tracestate)
+            return handler.function(request, None)
+        self._chain = chain = Chain(
+            delivery,
+            request,
+            lambda each: handler.function(each, None),
+            self._checked_reply,
+            is_pure=handler.is_pure,
+            lost=self.lost,
+            arrived_at=self._arrived_at,
+        )
+        return chain.run_async() if handler.is_async else chain.run()
 
     def _invoke_stream(self, stream: pb.DeliveredStream, lost: Any) -> object:
         attachment, grant, metadata = self.attachment, self.grant, dict(stream.metadata)
@@ -220,8 +258,12 @@ class HandlerCall:
             return f"the alarm {name} of {self.delivery.key!r}"
         if (end := self.delivery.step.activity_end) is not None:
             return f"the method with @{end.name}.{ending_word_of(end)} of {self.delivery.key!r}"
-        name = "on_alarm" if self._is_alarm else self._handler.message_handler_name(self.delivery.data)
-        return f"{name} of {self.delivery.key!r}"
+        if self._is_alarm:
+            return f"on_alarm of {self.delivery.key!r}"
+        return self._name_for((self.delivery if self._chain is None else self._chain.call).data)
+
+    def _name_for(self, message: bytes) -> str:
+        return f"{self._handler.message_handler_name(message)} of {self.delivery.key!r}"
 
     def _outcome_of(self, returned: object, error: BaseException | None) -> Outcome:
         if not self.has_started:
@@ -230,7 +272,9 @@ class HandlerCall:
         if isinstance(returned, Reply | Failure):
             return returned
         if error is None:
-            return self._step_outcome_of(returned) if isinstance(returned, StepResult) else self._reply_of(returned)
+            if isinstance(returned, StepResult | Chain):
+                return self._step_outcome_of(returned)
+            return self._reply_of(returned)
         rejection = rejection_of(error)
         is_plain = self.delivery.kind == pb.DeliveryKind.BROADCAST or self.delivery.stream is not None
         ends_activity = self.delivery.step is not None and self.delivery.step.activity_end is not None
@@ -249,19 +293,50 @@ class HandlerCall:
             failure.log(f"{self._name} failed")
         return Failure(failure.message[:_MAX_FAILURE_LENGTH], has_exited=isinstance(error, SystemExit))
 
-    def _step_outcome_of(self, result: StepResult) -> Reply | Failure:
+    def _step_outcome_of(self, result: StepResult | Chain) -> Outcome:
         """A handler may end half done at `lost`. The node cannot see that this process closes, or has lost a grant."""
+        chained = [self._chained_outcome_of(each) for each in result.steps] if isinstance(result, Chain) else []
         if reason := self.lost.reason:
             return Failure(f"{self._name} was canceled, and nothing was stored: {reason.message}")
-        return self._reply_of(result.reply, result.change)
+        return ChainOutcome(chained) if isinstance(result, Chain) else self._reply_of(result.reply, result.change)
+
+    def _chained_outcome_of(self, step: ChainedStep) -> ChainedOutcome:
+        """Logs the step's failure, as for a lone call."""
+        message, outcome, seconds = step
+        if isinstance(outcome, BadReply):
+            return ChainedOutcome(_bad_reply_failure(self._name_for(message), outcome), seconds)
+        if isinstance(outcome, ProgramFailure):
+            outcome.log(f"{self._name_for(message)} failed")
+            return ChainedOutcome(Failure(outcome.message[:_MAX_FAILURE_LENGTH]), seconds)
+        return ChainedOutcome(outcome, seconds)
 
     def _reply_of(self, returned: object, change: pb.StepChange | None = None) -> Reply | Failure:
+        reply = self._checked_reply(returned, change)
+        return _bad_reply_failure(self._name, reply) if isinstance(reply, BadReply) else reply
+
+    def _checked_reply(self, returned: object, change: pb.StepChange | None) -> Reply | BadReply:
         limit = self.attachment.node.max_message_bytes
         try:
             if len(reply := bytes_of_reply(returned)) <= limit:
                 return Reply(reply, change)
-            problem = f"it has {len(reply)} bytes: return at most {limit}, or raise the nodes' --max-message"
+            return BadReply(f"it has {len(reply)} bytes: return at most {limit}, or raise the nodes' --max-message")
         except (TypeError, ValueError) as error:
-            problem = str(error)
-        logger.error("%s has a bad reply: %s", self._name, problem)
-        return Failure(f"{self._name} has a bad reply: {problem}")
+            return BadReply(str(error))
+
+
+def _bad_reply_failure(name: str, reply: BadReply) -> Failure:
+    logger.error("%s has a bad reply: %s", name, reply.problem)
+    return Failure(f"{name} has a bad reply: {reply.problem}")
+
+
+def _request_of(delivery: pb.Delivery, step: pb.StepInput, lost: object, node: object) -> StepRequest:
+    state = step.state if step.has_field("state") else None
+    data = None if step.is_alarm else delivery.data
+    alarm_time = None if step.alarm_time is None else time_of(step.alarm_time)
+    time = time_of_ms(step.time_ms) if step.has_field("time_ms") else None
+    named = step.named_alarms
+    named_times = None if named is None else {each.name: time_of_ms(each.at_ms) for each in named.times}
+    key, attempt, end = delivery.key, delivery.attempt, step.activity_end
+    return StepRequest(
+        key, state, data, attempt, alarm_time, lost, lambda: node, time, step.alarm_name, named_times, end
+    )

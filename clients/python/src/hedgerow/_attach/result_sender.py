@@ -32,7 +32,23 @@ class Refusal:
     """The handler was not called, so the node may deliver the message again."""
 
 
-Outcome = Reply | Rejection | Failure | Refusal
+class ChainedOutcome(NamedTuple):
+    outcome: Reply | Rejection | Failure
+    seconds: float
+
+
+class ChainOutcome:
+    """The outcomes of a delivery's own call and of its first followers. It drops each state that is replaced."""
+
+    def __init__(self, steps: list[ChainedOutcome]) -> None:
+        self.steps = steps
+        # The first step keeps its state, since it is sent alone if the whole chain is too large for a proxy.
+        changes = [each.change for each, _ in steps[1:] if isinstance(each, Reply) and each.change is not None]
+        for change in [each for each in changes if each.has_field("state")][:-1]:
+            change.clear_field("state")
+
+
+Outcome = Reply | Rejection | Failure | Refusal | ChainOutcome
 
 _Reply = Oneof[Literal["reply"], bytes]
 _Refused = Oneof[Literal["refused"], bool]
@@ -44,6 +60,8 @@ _MAX_RESULTS = 256
 """With so many results, the cost of the request is negligible."""
 _MAX_BYTES = 256 * 1024
 """Well below the 1 MiB that nginx accepts by default."""
+_CHAINED_RESULT_BYTES = 32
+"""The tags, the duration and the alarm of a chain's step."""
 
 
 class ResultSender:
@@ -127,6 +145,8 @@ class ResultSender:
 
 
 def _size_of(outcome: Outcome) -> int:
+    if isinstance(outcome, ChainOutcome):
+        return sum(_CHAINED_RESULT_BYTES + _size_of(each) for each, _ in outcome.steps)
     if isinstance(outcome, Reply):
         if (change := outcome.change) is None:
             return len(outcome.data)
@@ -141,6 +161,8 @@ def _has_activities(change: pb.StepChange) -> bool:
 
 
 def _without_reply(outcome: Outcome, error: HedgerowError) -> Outcome:
+    if isinstance(outcome, ChainOutcome):
+        return outcome.steps[0].outcome  # the followers run again
     if not isinstance(outcome, Reply):
         return outcome
     if outcome.change is None:
@@ -149,6 +171,8 @@ def _without_reply(outcome: Outcome, error: HedgerowError) -> Outcome:
 
 
 def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
+    if isinstance(outcome, ChainOutcome):
+        return pb.DeliveryResult(number=number, chain=[_chained_result_of(*each) for each in outcome.steps])
     if isinstance(outcome, Reply):
         reply, change = _Reply("reply", outcome.data), outcome.change
         if change is not None and _has_activities(change):
@@ -164,3 +188,13 @@ def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
             number=number, result=failure, has_exited=outcome.has_exited, was_interrupted=outcome.was_interrupted
         )
     return pb.DeliveryResult(number=number, result=_Refused("refused", True))
+
+
+def _chained_result_of(outcome: Reply | Rejection | Failure, seconds: float) -> pb.ChainedResult:
+    duration_ms = seconds * 1000
+    if isinstance(outcome, Reply):
+        return pb.ChainedResult(result=_Reply("reply", outcome.data), change=outcome.change, duration_ms=duration_ms)
+    if isinstance(outcome, Failure):
+        return pb.ChainedResult(result=_Failure("failure", outcome.message), duration_ms=duration_ms)
+    rejection = pb.Rejection(code=outcome.code, text=outcome.text)
+    return pb.ChainedResult(result=_Failure("failure", str(outcome)), rejection=rejection, duration_ms=duration_ms)

@@ -12,20 +12,18 @@ from .._activities.attempt import ActivityHandler
 from .._actors.declaration import declaration_of
 from .._actors.dispatch import MethodDispatcher
 from .._arguments import check_text
-from .._from_wire import time_of, time_of_ms
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.threads import has_greenlets
 from .._states.key_state import KeyState
 from .._states.step_runner import StepRequest, StepRunner
 from .handler_call import Handler
-from .types import KeyMessage
 
 _MAX_UINT32 = 2**32 - 1
 
 
 @dataclass(frozen=True)
 class StepHandler(Handler):
-    """The handler of one state prefix. Its function gets the whole delivery, and returns a `StepResult`."""
+    """The handler of one state prefix. Its function gets a `StepRequest`, and returns a `StepResult`."""
 
     declaration: pb.StateHandler
     dispatcher: MethodDispatcher | None = None
@@ -114,29 +112,21 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
     )
     activities = [ActivityHandler(prefix, each, each.run) for each in key_state._activities.values()]
     return StepHandler(
-        option, lambda delivery, message: run(_request_of(delivery, message)), declaration, dispatcher, activities
+        option,
+        lambda request, _: run(request),
+        declaration,
+        dispatcher,
+        activities,
+        is_pure=key_state._is_pure,
+        is_async=is_async,
     )
 
 
-def _request_of(delivery: pb.Delivery, message: KeyMessage[Any]) -> StepRequest:
-    step = delivery.step
-    assert step is not None
-    state = step.state if step.has_field("state") else None
-    data = None if step.is_alarm else delivery.data
-    alarm_time = None if step.alarm_time is None else time_of(step.alarm_time)
-    time = time_of_ms(step.time_ms) if step.has_field("time_ms") else None
-    named = step.named_alarms
-    named_times = None if named is None else {each.name: time_of_ms(each.at_ms) for each in named.times}
-    key, attempt, lost, end = message.key, message.attempt, message.lost, step.activity_end
-    return StepRequest(
-        key, state, data, attempt, alarm_time, lost, lambda: message._node, time, step.alarm_name, named_times, end
-    )
+def missing_step_handler(prefix: str) -> Handler:
+    """Fails a step whose prefix has no handler here. Passing it to `on_key` would ignore the key's state."""
 
+    def fail(*_: object) -> None:
+        fix = "add them to actors or key_states"
+        raise LookupError(f"this process has no handlers for the state prefix {prefix!r}: {fix}")
 
-def _fail_step(delivery: pb.Delivery, _: object) -> None:
-    prefix = delivery.step and delivery.step.prefix
-    raise LookupError(f"this process has no handlers for the state prefix {prefix!r}: add them to actors or key_states")
-
-
-MISSING_STEP_HANDLER = Handler("key_states", _fail_step)
-"""Fails a step whose prefix has no handler here. Passing it to `on_key` would ignore the key's state."""
+    return Handler("key_states", fail)

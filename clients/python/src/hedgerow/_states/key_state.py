@@ -56,6 +56,10 @@ class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
         dropped_fields: Names of the fields, at any depth, that the type no longer has and that a step may lose.
             Without a name here, a step fails if the stored state has that field and lacks a declared one, since that
             looks like a rename. A step also fails if it cannot keep the field.
+        pure: Declares that `on_message`, or an actor's methods, have no effect outside the step. The calls that wait
+            for one key then share a commit, so a busy key handles many times more. Such a call may see a state that is
+            never stored, and `step.node` and `owned` raise RuntimeError in it. Replies still wait for the commit. Do
+            outside work in activities and alarms.
     """
 
     @overload
@@ -71,6 +75,7 @@ class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
         version: int = 1,
         migrate: Migrate | None = None,
         dropped_fields: Iterable[str] = (),
+        pure: bool = False,
     ) -> None: ...
     @overload
     def __init__[Given](
@@ -85,6 +90,7 @@ class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
         version: int = 1,
         migrate: Migrate | None = None,
         dropped_fields: Iterable[str] = (),
+        pure: bool = False,
     ) -> None: ...
     def __init__(
         self,
@@ -98,9 +104,12 @@ class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
         version: int = 1,
         migrate: Migrate | None = None,
         dropped_fields: Iterable[str] = (),
+        pure: bool = False,
     ) -> None:
         check_callable(on_message=on_message)
         check_optional_callable(on_alarm=on_alarm)
+        check_type(bool, pure=pure)
+        self._is_pure = pure
         self._is_async = is_async(on_message)
         self._alarms = alarms_by_name(alarms)
         for name, handler in [("on_alarm", on_alarm), *self._alarms.items()]:

@@ -49,7 +49,10 @@ class Step[Event: threading.Event | asyncio.Event = threading.Event]:
     """
 
     node = _NodeProperty()
-    """The client that runs this handler. Calls through it take effect at once, even if the step fails afterwards."""
+    """The client that runs this handler. Calls through it take effect at once, even if the step fails afterwards.
+
+    Reading it raises RuntimeError in a method of a pure actor.
+    """
 
     def __init__(
         self,

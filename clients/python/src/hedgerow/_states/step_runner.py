@@ -72,7 +72,9 @@ class StepRunner:
         return self._result_of(request, loaded, step, returned)
 
     def _begin(self, request: StepRequest) -> tuple[LoadedState, Step[Any]]:
-        key, state, data, attempt, alarm_time, lost, get_node, time, alarm_name, named_times, _ = request
+        key, state, data, attempt, alarm_time, lost, get_node, time, alarm_name, named_times, end = request
+        if self._handlers._is_pure and data is not None and end is None:
+            get_node = _refuse_node
         if data is None and alarm_name == PLAIN_ALARM:
             alarm_time = None
         handles_alarm, names = self._handlers._on_alarm is not None, self._handlers._alarms
@@ -113,6 +115,15 @@ class StepRunner:
         if state is None and request.state is None:
             self._json.check_defaults(request.key, loaded, self._warnings)
         return StepResult(reply, _change_of(state, step), step._alarm_requests)
+
+
+def impure_use_error(what: str) -> RuntimeError:
+    problem = f"{what}: a pure actor's method may see a state that is never stored"
+    return RuntimeError(f"{problem}: do this work in an activity or an alarm, or remove pure")
+
+
+def _refuse_node() -> object:
+    raise impure_use_error("step.node")
 
 
 def _needs_state(step: Step[Any]) -> bool:

@@ -12,3 +12,9 @@ def trace_headers() -> Mapping[str, str]:
     headers: dict[str, str] = {}
     propagate.inject(headers)
     return headers
+
+
+def join_trace(traceparent: str, tracestate: str) -> None:
+    """Makes a sender's span the current one, for the rest of the current context."""
+    if traceparent:
+        context.attach(propagate.extract({"traceparent": traceparent, "tracestate": tracestate}))

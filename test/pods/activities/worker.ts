@@ -21,7 +21,9 @@ const Work = actor({
   initial: { attempts: [] as string[], results: [] as string[], ends_at: 0 },
   methods: {
     start: method([], (_state, step) => void step.start("work")),
-    end: method([Number], (state, _step, atMs) => void (state.ends_at = atMs)),
+    end: method([Number], (state, _step, atMs) => {
+      state.ends_at = atMs;
+    }),
     poll: method([String, Boolean], (state, _step, from, isFirst) => {
       if (isFirst) state.attempts.push(from);
       return state.ends_at;

@@ -198,4 +198,5 @@ def _is_unexpected(failure: ProgramFailure, signal: HedgerowError | None) -> boo
 
 
 def _timeout_error(seconds: float) -> HedgerowError:
-    return HedgerowError("timeout", f"the attempt was not done within {seconds:g} s: raise the activity's timeout")
+    fix = "look for a call that hangs, or raise the activity's timeout"
+    return HedgerowError("timeout", f"the attempt was not done within {seconds:g} s: {fix}")

@@ -69,6 +69,8 @@ type batch struct {
 	callers atomic.Int32
 	// Number of calls without a result.
 	pending atomic.Int32
+	// For actors' calls: the requests of CancelWait in flight.
+	cancellations callLimit
 }
 
 // newBatch takes the first calls that fit and have the same token, and returns the others. The batch lasts until the
@@ -79,6 +81,9 @@ func newBatch(q *callQueue, calls []*waitingCall) (b *batch, rest []*waitingCall
 	token, bytes := calls[0].token, 0
 	for _, call := range calls {
 		size := len(call.wire.Request) + batchedCallOverhead
+		if q.isForActors {
+			size += waitIDOverhead
+		}
 		if len(b.calls) == maxBatchCalls || bytes+size > maxBatchBytes || call.token != token {
 			rest = append(rest, call)
 			continue
@@ -91,6 +96,9 @@ func newBatch(q *callQueue, calls []*waitingCall) (b *batch, rest []*waitingCall
 		}
 	}
 	b.ctx, b.cancel = context.WithDeadline(withToken(q.client.closed, token), deadline)
+	if q.isForActors {
+		b.addWaitIDs()
+	}
 	b.callers.Store(int32(len(b.calls)))
 	b.pending.Store(int32(len(b.calls)))
 	return b, rest
@@ -137,7 +145,8 @@ func (b *batch) failPending(err error) {
 	failure := q.endpoint.failure(b.ctx, err)
 	// After a first result the node has started all calls, so no error proves that a call had no effect.
 	hasStarted := int(b.pending.Load()) < len(b.calls)
-	if !hasStarted && failure.refusesSharing() {
+	mayHaveForwarded := q.hasServedBatch.Load() && failure.mayFollowForwarding()
+	if !hasStarted && !mayHaveForwarded && failure.refusesSharing() {
 		q.stopBatches()
 		b.deliverToPending(func() callResult { return callResult{sendAlone: true} })
 		return
@@ -145,11 +154,14 @@ func (b *batch) failPending(err error) {
 	if hasStarted && !failure.isOutcomeUnknown() {
 		failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", q.endpoint.url, failure.Message)
 	}
-	if failure.isWebPage() {
+	if failure.isWebPage() || mayHaveForwarded {
 		q.stopBatches()
 	}
 	b.deliverToPending(func() callResult {
 		own := *failure // each call may change its error
+		if own.Code == ErrOutcomeUnknown {
+			own.isFromNode = false // the node has not retried the call, so one with an id gets its retry
+		}
 		return callResult{err: &own}
 	})
 }
@@ -177,6 +189,9 @@ func (b *batch) receive() error {
 		for _, result := range results {
 			if result.Index >= uint32(len(b.calls)) || b.calls[result.Index] == nil {
 				return errors.New("a result belongs to no call")
+			}
+			if b.queue.isForActors {
+				b.queue.noteActorResult(result)
 			}
 			b.deliver(int(result.Index), b.resultOf(result))
 		}

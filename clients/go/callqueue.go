@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
@@ -34,6 +35,10 @@ type callQueue struct {
 	// Limits the calls that go as their own methods; nil without a limit. While it is full, a single call leaves as a batch
 	// of one. If it left the queue to wait, the queue would look idle, and send each later call alone too.
 	loneLimit callLimit
+	// Whether the calls are those of actors. Only the newest request then holds back the queue, for lateAfter under any load.
+	isForActors bool
+	// Whether a batch of actors' calls has brought a result.
+	hasServedBatch atomic.Bool
 
 	mu    sync.Mutex
 	calls []*waitingCall
@@ -54,6 +59,9 @@ type slot struct{ sentAt time.Time }
 
 // freeAt returns the time at which a slot's request is late, unless more calls come. unsent calls wait for the slot.
 func (q *callQueue) freeAt(s *slot, unsent int) time.Time {
+	if q.isForActors {
+		return s.sentAt.Add(q.lateAfter)
+	}
 	return s.sentAt.Add(q.lateAfter * time.Duration(min(q.sentCalls+unsent, fullLoadCalls)) / fullLoadCalls)
 }
 
@@ -139,6 +147,9 @@ func (q *callQueue) takeSlotAlone(mayWait bool, now time.Time) (takenSlot, bool)
 // nextSlot returns the slot that is free first.
 func (q *callQueue) nextSlot() *slot {
 	next := &q.slots[0]
+	if q.isForActors {
+		return next
+	}
 	for i := range q.slots {
 		if q.slots[i].sentAt.Before(next.sentAt) {
 			next = &q.slots[i]
@@ -229,6 +240,9 @@ func (q *callQueue) interruptInBatch(call *waitingCall) callResult {
 			return result
 		case <-q.client.jobsEnded.Done():
 		}
+	}
+	if q.isForActors && call.ctx.Err() == context.Canceled { // the node knows a timeout
+		call.batch.cancelAtNode(call)
 	}
 	return callResult{err: call.ctx.Err()}
 }

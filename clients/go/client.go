@@ -42,9 +42,9 @@ type Config struct {
 	TLS *tls.Config
 	// Sends all requests, for example with traces. Without ShareRequests it has the effect of DisableSharedRequests.
 	Transport http.RoundTripper
-	// Sends each call in a request of its own. By default, concurrent calls for keys, locks and permits share requests,
-	// and watches, mirrors and subscriptions share one stream, which is faster. Each call keeps its own deadline, retries
-	// and error. Calls of Publish always share requests, since their order allows only one at a time.
+	// Sends each call in a request of its own. By default, concurrent calls for keys, actors, locks and permits share
+	// requests, and watches, mirrors and subscriptions share one stream, which is faster. Each call keeps its own deadline,
+	// retries and error. Calls of Publish always share requests, since their order allows only one at a time.
 	DisableSharedRequests bool
 	// Timeout of a call with all its attempts, if its context has no deadline. Default: 10 seconds.
 	Timeout time.Duration

@@ -103,6 +103,7 @@ func (r *attemptRace[Response]) sendDuplicates(
 	attempt func(context.Context, *endpoint) (Response, error),
 ) {
 	deadline, _ := ctx.Deadline()
+	ctx = asDuplicate(ctx)
 	for due := 0; due < maxDuplicates && awaitDuplicate(ctx, dueAt); due++ {
 		if retries.client.duplicateLimit.admit() {
 			retries.hadUnknownOutcome = retries.policy.writes || retries.policy.hasCallID

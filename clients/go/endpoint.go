@@ -26,9 +26,9 @@ const (
 	// A quiet HTTP/2 connection gets a ping after this time, and is dead after as long without a response. No timeout of a
 	// request closes such a connection.
 	pingInterval = 5 * time.Second
-	// Maximum bytes of a response. It is far above a node's default limit for a message, and bounds what a wrong server can
-	// make the client allocate.
-	maxResponse = 64 << 20
+	// Maximum bytes of a response, or of one message of a stream. The largest reply that a node can allow fits with its
+	// envelope. It bounds what a wrong server can make the client allocate.
+	maxResponse = 64<<20 + 64<<10
 	// Maximum bytes that are read of an error's body. A node's error is far smaller, but a proxy may send any page.
 	maxErrorBody = 1 << 20
 	// A batch of 64 small writes fits.

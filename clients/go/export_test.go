@@ -9,7 +9,7 @@ import (
 func (c *Client) eachQueue(visit func(*callQueue)) {
 	for _, endpoint := range c.endpoints {
 		sharing := endpoint.api.(*sharingAPI)
-		for _, q := range []*callQueue{sharing.reads, sharing.watchReads, sharing.writes, sharing.claims} {
+		for _, q := range []*callQueue{sharing.reads, sharing.watchReads, sharing.writes, sharing.claims, sharing.actors} {
 			q.mu.Lock()
 			visit(q)
 			q.mu.Unlock()

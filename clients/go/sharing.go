@@ -21,7 +21,7 @@ var errNotSent = errors.New("the call was not sent")
 // src/client/transport/DESIGN.md has the rules, under "Shared requests".
 type sharingAPI struct {
 	api
-	reads, watchReads, writes, claims, renewals *callQueue
+	reads, watchReads, writes, claims, renewals, actors *callQueue
 }
 
 func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
@@ -32,14 +32,16 @@ func newSharingAPI(c *Client, e *endpoint) *sharingAPI {
 		func(calls []*pb.BatchedCall) *pb.BatchReadsRequest { return &pb.BatchReadsRequest{Calls: calls} })
 	sendClaims := batchMethod(e.api.BatchClaims,
 		func(calls []*pb.BatchedCall) *pb.BatchClaimsRequest { return &pb.BatchClaimsRequest{Calls: calls} })
+	sendWrites := batchMethod(e.api.BatchWrites,
+		func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })
 	return &sharingAPI{
 		api:        e.api,
 		reads:      queue(sendReads),
 		watchReads: &callQueue{client: c, endpoint: e, send: sendReads, lateAfter: watchReadLateAfter, loneLimit: c.watchReads.lone},
-		writes: queue(batchMethod(e.api.BatchWrites,
-			func(calls []*pb.BatchedCall) *pb.BatchWritesRequest { return &pb.BatchWritesRequest{Calls: calls} })),
-		claims:   queue(sendClaims),
-		renewals: queue(sendClaims),
+		writes:     queue(sendWrites),
+		claims:     queue(sendClaims),
+		renewals:   queue(sendClaims),
+		actors:     &callQueue{client: c, endpoint: e, send: sendWrites, lateAfter: actorCallPace, isForActors: true},
 	}
 }
 

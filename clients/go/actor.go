@@ -53,6 +53,10 @@ type ActorHandlers[T any] struct {
 	Actor[T]
 	// The actor's methods. There must be at least one, and no two with the same name.
 	Methods Methods[T]
+	// Declares that the methods have no effect outside their step. The calls that wait for one actor then share a commit,
+	// so a busy actor handles many times more. Such a call may see a state that is never stored, and fails if it uses
+	// [Step.Node]. Replies still wait for the commit. Do outside work in activities and alarms, which see only stored states.
+	Pure bool
 	// Handles the actor's alarm, like [KeyState.OnAlarm]. It is usually a method of the state, as in (*Auction).close.
 	OnAlarm func(state *T, ctx context.Context, step *Step) error
 	// Timeout of one call of OnAlarm. Its context then ends, and the call counts as failed. Default: 30 seconds.
@@ -97,7 +101,7 @@ func (h ActorHandlers[T]) prepareActor(what string, logger *slog.Logger) (*state
 	}
 	handlers := KeyState[T]{
 		Initial: h.Initial, Version: h.Version, Migrate: h.Migrate, DroppedFields: h.DroppedFields, OnMessage: methods.dispatch,
-		Alarms: h.Alarms, AlarmTimeout: h.AlarmTimeout, MaxConcurrentAlarms: h.MaxConcurrentAlarms,
+		Alarms: h.Alarms, AlarmTimeout: h.AlarmTimeout, MaxConcurrentAlarms: h.MaxConcurrentAlarms, Pure: h.Pure,
 	}
 	if h.OnAlarm != nil {
 		handlers.OnAlarm = func(ctx context.Context, state *T, step *Step) error { return h.OnAlarm(state, ctx, step) }

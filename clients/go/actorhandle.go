@@ -20,6 +20,7 @@ func (n *AttachedNode) asClient() *Client {
 	if n == nil {
 		return nil
 	}
+	n.failPureStep("Step.Node")
 	return n.Client
 }
 

@@ -96,8 +96,10 @@ type AttachedNode struct {
 	leader      atomic.Pointer[knownLeader]
 	// nil if the process declares no activity.
 	activities *activityWorker
-	// The running steps of a worker by key, each with an *atomic.Bool that Owned sets.
-	workerSteps sync.Map
+	// Each running *fencelessStep by its key.
+	fencelessSteps sync.Map
+	// For the Step.Node of a pure actor's method: that step, which fails if it uses the node. No other field is then set.
+	pureStep *Step
 	// Asks for a renewal. Several causes share one.
 	renewNow chan struct{}
 	// Runs OnGap. isGapQueued merges the calls that have not begun.

@@ -45,7 +45,7 @@ func (d *dispatcher) accept(deliveries []*pb.Delivery) {
 		}
 		d.received = delivery.Number
 		if !d.start(delivery) {
-			d.attachment.results.add(refusal(delivery))
+			d.attachment.results.add(outgoingResult{DeliveryResult: refusal(delivery)})
 		}
 	}
 }
@@ -140,7 +140,9 @@ func (d *dispatcher) run(ctx context.Context, cancel context.CancelCauseFunc, de
 	}
 	callDetectingGoexit(d.process.logger, handlerName(h.delivery),
 		func() { d.process.programWork.run(func() { d.finish(h, d.handle(ctx, h)) }) },
-		func() { d.finish(h, failureResult(h.delivery.Number, errGoexit.Error())) })
+		func() {
+			d.finish(h, outgoingResult{DeliveryResult: failureResult(h.delivery.Number, errGoexit.Error())})
+		})
 }
 
 // handling is an accepted delivery, with all that it holds until its result.
@@ -168,7 +170,7 @@ func (h handling) awaitStart(ctx context.Context) bool {
 }
 
 // handle waits until the handler may begin, and calls it.
-func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult {
+func (d *dispatcher) handle(ctx context.Context, h handling) outgoingResult {
 	delivery := h.delivery
 	message := Message{
 		Data: delivery.Data, Key: delivery.Key, Node: d.process, ID: delivery.Id, Attempt: int(delivery.Attempt),
@@ -176,7 +178,7 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	}
 	if h.grant != nil {
 		if !h.awaitStart(ctx) {
-			return refusal(delivery)
+			return outgoingResult{DeliveryResult: refusal(delivery)}
 		}
 		message.Held = h.grant.held
 	}
@@ -184,19 +186,18 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
 	}
 	if isStream(delivery) {
-		return d.handleStream(ctx, h, message)
+		return outgoingResult{DeliveryResult: d.handleStream(ctx, h, message)}
+	}
+	if isStep(delivery) {
+		return d.runSteps(ctx, delivery)
 	}
 	var reply []byte
-	var change *pb.StepChange
-	var err error
-	switch {
-	case !isStep(delivery):
-		err = d.callUserCode(delivery, func() (err error) { reply, err = h.handler(ctx, message); return err })
-	case d.attachment.settings.GetIsWorker():
-		reply, change, err = d.process.runWorkerStep(ctx, delivery)
-	default:
-		reply, change, err = d.process.states.run(ctx, delivery, d.process)
-	}
+	err := d.callUserCode(delivery, func() (err error) { reply, err = h.handler(ctx, message); return err })
+	return outgoingResult{DeliveryResult: d.resultOf(ctx, delivery, reply, nil, err)}
+}
+
+// resultOf checks what a handler has returned, and logs its failure. change is nil unless the delivery is a step.
+func (d *dispatcher) resultOf(ctx context.Context, delivery *pb.Delivery, reply []byte, change *pb.StepChange, err error) *pb.DeliveryResult {
 	err = usableError(err)
 	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
 		err = newError(ErrTooLarge, nil, "the reply has %d bytes: return at most %d", len(reply), limit)
@@ -261,7 +262,7 @@ func (d *dispatcher) logFailure(delivery *pb.Delivery, err error) {
 }
 
 // finish sends the result, and frees all that admit has taken.
-func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {
+func (d *dispatcher) finish(h handling, result outgoingResult) {
 	d.mu.Lock()
 	cancel := d.cancels[result.Number]
 	delete(d.cancels, result.Number)

@@ -97,7 +97,7 @@ func TestResultsShareRequestsWithinTheirLimits(t *testing.T) {
 	t.Parallel()
 	sender := resultSender{inFlight: maxResultRequests}
 	for _, size := range slices.Concat(make([]int, 300), []int{1 << 20, 200 << 10, 56 << 10, 1}) {
-		sender.add(&pb.DeliveryResult{Result: &pb.DeliveryResult_Reply{Reply: make([]byte, size)}})
+		sender.add(outgoingResult{DeliveryResult: &pb.DeliveryResult{Result: &pb.DeliveryResult_Reply{Reply: make([]byte, size)}}})
 	}
 	var counts []int
 	for results := sender.take(); len(results) > 0; results = sender.take() {

@@ -60,6 +60,8 @@ type KeyState[T any] struct {
 	// Handles a message of [Client.SendToOwner], and returns the reply. Return [Reject] to refuse the message. The context is
 	// that of a [Handler]. Required.
 	OnMessage func(ctx context.Context, state *T, data []byte, step *Step) ([]byte, error)
+	// Declares that OnMessage has no effect outside its step, as in [ActorHandlers.Pure].
+	Pure bool
 	// Handles the key's alarm, at least once. After an error it runs again, with pauses of up to 10 minutes.
 	OnAlarm func(ctx context.Context, state *T, step *Step) error
 	// Timeout of one call of OnAlarm. Its context then ends, and the call counts as failed. Default: 30 seconds.
@@ -83,7 +85,7 @@ type KeyState[T any] struct {
 // stateHandler is a validated KeyState without its type parameter: the settings that the node gets, and the function
 // that runs a step.
 type stateHandler struct {
-	handlesAlarm bool
+	handlesAlarm, isPure bool
 	// The timeout of OnAlarm, or 0 for the node's default.
 	alarmTimeout time.Duration
 	// The names and policies of the Alarms, or nil if there are none.
@@ -130,7 +132,7 @@ func (k KeyState[T]) prepareAs(noun, what string, activities Activities[T], logg
 	warnings := fieldWarnings{logger, &warnedFields{}}
 	runner := &stepRunner[T]{handlers: k, noun: noun, states: states, alarms: alarms, activities: table, logger: logger, warnings: warnings}
 	return &stateHandler{
-		handlesAlarm: k.OnAlarm != nil, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),
+		handlesAlarm: k.OnAlarm != nil, isPure: k.Pure, alarmTimeout: k.AlarmTimeout, maxAlarms: uint32(k.MaxConcurrentAlarms),
 		namedAlarms: alarms.declared, activities: table.declared, version: uint32(k.Version), run: runner.run,
 	}, nil
 }

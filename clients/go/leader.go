@@ -27,6 +27,7 @@ func (n *AttachedNode) IsLeader() bool {
 // Leader returns the address of the leading node, or "" if none is known. It needs no I/O. The leader may be this
 // process's node while another process of that node leads: use [AttachedNode.IsLeader] to test for this process.
 func (n *AttachedNode) Leader() string {
+	n.failPureStep("Leader")
 	if leader := n.leader.Load(); leader != nil && !hasPassed(leader.until) {
 		return leader.address
 	}

@@ -16,6 +16,9 @@ import (
 // needs no I/O, and fails only after Close: during an outage it returns the last list, which is empty before the first
 // attachment.
 func (n *AttachedNode) Members(context.Context) ([]*MemberStatus, error) {
+	if failure := n.failPureStep("Members"); failure != nil {
+		return nil, failure
+	}
 	if isClosed(n.detached) {
 		return nil, closedError()
 	}

@@ -42,10 +42,17 @@ func endedGrant(reason *Error) *attachedGrant {
 // correct right after a pause of the process. A process owns keys only while it has OnKey, a [AttachedNode.WhileOwner]
 // task or an [AttachedNode.ObserveOwned] observer.
 //
-// A worker owns no key: [Held.Err] is [ErrNotSupported], and a running step of the key fails with that error.
+// A worker owns no key: [Held.Err] is [ErrNotSupported], and a running step of the key fails with that error. A call
+// by a method of a Pure actor fails its step too.
 func (n *AttachedNode) Owned(key string) (Held, bool) {
+	if failure := n.failPureStep("Owned"); failure != nil {
+		return Held{grant: endedGrant(failure)}, false
+	}
+	if failure := n.failFencelessStep(key); failure != nil {
+		return Held{grant: endedGrant(failure)}, false
+	}
 	if n.grants.attached().GetIsWorker() {
-		return n.refuseFence(key), false
+		return n.refuseFence(), false
 	}
 	n.warnWithout(&n.owns, "Owned stays false, since this process is no candidate: give OnKey, or call WhileOwner or ObserveOwned")
 	if g := n.grants.find(theShardOf(key)); g != nil {

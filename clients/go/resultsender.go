@@ -17,6 +17,13 @@ const (
 	maxResultBytes = 256 << 10
 )
 
+// outgoingResult is the result of a delivery on its way to the node.
+type outgoingResult struct {
+	*pb.DeliveryResult
+	// For a chain: the result if only its first call had run. It replaces a chain that is too large for a proxy.
+	firstAlone *pb.DeliveryResult
+}
+
 // resultSender sends the results of one attachment's deliveries. Results that are ready share a request.
 type resultSender struct {
 	attachment *attachment
@@ -24,12 +31,12 @@ type resultSender struct {
 	senders gate
 
 	mu     sync.Mutex
-	queued []*pb.DeliveryResult
+	queued []outgoingResult
 	// Number of goroutines in sendAll. Each has at most one request in flight.
 	inFlight int
 }
 
-func (s *resultSender) add(result *pb.DeliveryResult) {
+func (s *resultSender) add(result outgoingResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queued = append(s.queued, result)
@@ -45,14 +52,14 @@ func (s *resultSender) sendAll() {
 }
 
 // take returns the results of the next request. If there are none, the caller must end.
-func (s *resultSender) take() (results []*pb.DeliveryResult) {
+func (s *resultSender) take() (results []outgoingResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	bytes := 0
 	for _, result := range s.queued {
 		bytes += len(result.GetReply()) + len(result.GetFailure()) + len(result.Change.GetState())
-		if result.ChangeWithActivities != nil {
-			bytes += proto.Size(result.ChangeWithActivities)
+		if result.ChangeWithActivities != nil || result.Chain != nil {
+			bytes += proto.Size(result.DeliveryResult) - len(result.GetReply())
 		}
 		bytes += len(result.Rejection.GetCode()) + len(result.Rejection.GetText())
 		if len(results) == maxResults || (len(results) > 0 && bytes > maxResultBytes) {
@@ -69,10 +76,13 @@ func (s *resultSender) take() (results []*pb.DeliveryResult) {
 }
 
 // send repeats a request until it succeeds, or the attachment has ended.
-func (s *resultSender) send(results []*pb.DeliveryResult) {
+func (s *resultSender) send(results []outgoingResult) {
 	a := s.attachment
 	for failures := 0; a.ctx.Err() == nil; failures++ {
-		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results}
+		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: make([]*pb.DeliveryResult, len(results))}
+		for i, result := range results {
+			request.Results[i] = result.DeliveryResult
+		}
 		failure := a.sendPromptly(func() (any, *Error) {
 			return callCurrent(a.ctx, a.process.Client, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
 		})
@@ -98,12 +108,14 @@ func (s *resultSender) send(results []*pb.DeliveryResult) {
 }
 
 // withoutReplies replaces the replies and states that a proxy refuses. Repeating them would block all later results.
-func withoutReplies(results []*pb.DeliveryResult, reason *Error) (replaced []*pb.DeliveryResult) {
+func withoutReplies(results []outgoingResult, reason *Error) (replaced []outgoingResult) {
 	for _, result := range results {
-		if result.Change.GetState() != "" || result.ChangeWithActivities != nil {
-			result = failureResult(result.Number, "the result of the step is too large, and nothing was stored: "+reason.Message)
+		if result.firstAlone != nil {
+			result = outgoingResult{DeliveryResult: result.firstAlone} // the followers run again
+		} else if result.Change.GetState() != "" || result.ChangeWithActivities != nil {
+			result.DeliveryResult = failureResult(result.Number, "the result of the step is too large, and nothing was stored: "+reason.Message)
 		} else if len(result.GetReply()) > 0 {
-			result = failureResult(result.Number, "the reply was not sent: "+reason.Message)
+			result.DeliveryResult = failureResult(result.Number, "the reply was not sent: "+reason.Message)
 		}
 		replaced = append(replaced, result)
 	}

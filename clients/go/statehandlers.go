@@ -93,6 +93,12 @@ func (h *stateHandler) handlesEnd(end *pb.ActivityEnd) bool {
 	return activity != nil && activity.steps.HasDone
 }
 
+// isPure reports whether the step runs a method of a pure actor, or the OnMessage of a pure KeyState.
+func (handlers stateHandlers) isPure(input *pb.StepInput) bool {
+	h := handlers[input.Prefix]
+	return h != nil && h.isPure && isMessage(input)
+}
+
 // run calls the handler for a message or alarm that the node has delivered. It returns the handler's reply, and the
 // changes that the node must store.
 func (handlers stateHandlers) run(ctx context.Context, delivery *pb.Delivery, node *AttachedNode) ([]byte, *pb.StepChange, error) {

@@ -31,6 +31,9 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	defer func() {
 		if value := recover(); value != nil {
 			reply, change, err = nil, nil, logPanic(r.logger.With("key", delivery.Key), "a step", value)
+			if r.handlers.Pure && isMessage(delivery.Step) {
+				err = explainPurePanic(value, err)
+			}
 		}
 	}()
 	loaded, failure := r.states.load(delivery.Key, delivery.Step.State, "its owner's handler")
@@ -67,6 +70,9 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 	if r.handlers.OnAlarm == nil {
 		step.lacksOnAlarm = r.noun
 	}
+	if r.handlers.Pure && isMessage(delivery.Step) {
+		step.Node = &AttachedNode{pureStep: step}
+	}
 	defer step.end() // also after a panic
 	isPlainAlarm := delivery.Step.IsAlarm && delivery.Step.AlarmName == nil
 	if pending := delivery.Step.AlarmTime; pending != nil && !isPlainAlarm {
@@ -89,9 +95,13 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 	case err != nil:
 		return nil, nil, err
 	case ctx.Err() != nil: // the node may not know of the interruption, as during Close, and would commit the step
-		return nil, nil, newError(ErrCanceled, nil, "the step was interrupted, and nothing was stored: %v", context.Cause(ctx))
+		return nil, nil, interruptedStepError(ctx)
 	}
 	return reply, change, nil
+}
+
+func interruptedStepError(ctx context.Context) *Error {
+	return newError(ErrCanceled, nil, "the step was interrupted, and nothing was stored: %v", context.Cause(ctx))
 }
 
 // changedState returns the JSON to store. It returns nil if the step has not changed the state, and loading the stored

@@ -1,13 +1,5 @@
 package hedgerow
 
-import (
-	"context"
-	"errors"
-	"sync/atomic"
-
-	pb "hedgerow/hedgerowv1"
-)
-
 // workerError is the error of work that a worker cannot do.
 func workerError(what string) *Error {
 	const fix = "use Actors, WhileLocked or topics, or attach to a node beside this process"
@@ -64,26 +56,9 @@ func noFenceError() *Error {
 	return newError(ErrNotSupported, nil, "Owned: a worker owns no key, so its step has no fence: %s", fix)
 }
 
-// runWorkerStep runs a step, and fails it if [AttachedNode.Owned] was called for its key meanwhile. Owned cannot return
-// an error, so the step would otherwise skip its write and succeed.
-func (n *AttachedNode) runWorkerStep(ctx context.Context, delivery *pb.Delivery) ([]byte, *pb.StepChange, error) {
-	var wantsFence atomic.Bool
-	n.workerSteps.Store(delivery.Key, &wantsFence)
-	defer n.workerSteps.Delete(delivery.Key)
-	reply, change, err := n.states.run(ctx, delivery, n)
-	if wantsFence.Load() {
-		return nil, nil, errors.New(noFenceError().Message) // only the text, since the sender's error has its own code
-	}
-	return reply, change, err
-}
-
-// refuseFence implements [AttachedNode.Owned] for a worker.
-func (n *AttachedNode) refuseFence(key string) Held {
+// refuseFence implements [AttachedNode.Owned] for a worker that runs no step of the key.
+func (n *AttachedNode) refuseFence() Held {
 	failure := noFenceError()
-	if wantsFence, isRunning := n.workerSteps.Load(key); isRunning {
-		wantsFence.(*atomic.Bool).Store(true)
-	} else {
-		n.owns.warning.Do(func() { n.logger.Error("a worker runs only Actors and KeyStates", "error", failure) })
-	}
+	n.owns.warning.Do(func() { n.logger.Error("a worker runs only Actors and KeyStates", "error", failure) })
 	return Held{grant: endedGrant(failure)}
 }

@@ -1,18 +1,8 @@
-// The counter of `bench actors`. Its argument is the URL to which it attaches. It prints a line at its first call.
-import { actor, attach, method } from "hedgerow/client";
+// The service of `bench actors` in Node. Its argument is the URL to which it attaches. It prints `{}` when it is ready, and
+// ends with its stdin.
+import { attach } from "hedgerow/client";
+import { COUNTERS } from "./counter-actors.ts";
 
-let hasServed = false;
-
-const Counter = actor({
-  prefix: "counters/",
-  initial: { count: 0 },
-  methods: {
-    add: method([], (counter: { count: number }) => {
-      if (!hasServed) console.log("serving");
-      hasServed = true;
-      return ++counter.count;
-    }),
-  },
-});
-
-await attach(process.argv[2] as string, { actors: [Counter] });
+await attach(process.argv[2] as string, { actors: Object.values(COUNTERS) });
+console.log("{}");
+process.stdin.on("end", () => process.exit()).resume();

@@ -1,11 +1,16 @@
-/** The servers and services of one contender. */
+import type { CounterRound } from "../../contenders/counter-round.ts";
+import type { Sample } from "../../harness/harness.ts";
+
+/** The servers, services and callers of one contender. */
 export interface CounterBed extends AsyncDisposable {
-  /** Adds one to a counter, by JSON over HTTP/1.1. Returns the new count, once it is synced to the disk. */
-  add(name: string, id: string | undefined): Promise<number>;
-  /** Whether the leader owns this counter, which saves each commit a call to another node. */
-  isAtLeader?(name: string): Promise<boolean>;
+  readonly callers: CounterCallers;
   /** The CPU time so far, in µs. */
   processorTimes(): Promise<ProcessorTimes>;
+}
+
+export interface CounterCallers {
+  readonly pid: number;
+  run(round: CounterRound): Promise<Sample>;
 }
 
 export type ProcessorTimes = Readonly<Record<"serversUs" | "servicesUs" | "postgresUs", number>>;

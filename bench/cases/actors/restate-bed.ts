@@ -1,7 +1,14 @@
 import { join } from "node:path";
 import { freePort } from "../../../test/kit/ports.ts";
-import { accepts, killProcess, processorTimeUs, startProgram } from "../../harness/processes.ts";
+import {
+  accepts,
+  killProcess,
+  processorTimeUs,
+  repository,
+  startProgram,
+} from "../../harness/processes.ts";
 import { type CounterBed, postJson } from "./counter-bed.ts";
+import { buildNodeCallers, startCallers } from "./counter-programs.ts";
 import { startRestateServer } from "./restate-server.ts";
 
 /** One server of Restate, and one service. */
@@ -13,16 +20,13 @@ export async function startRestate(): Promise<CounterBed> {
   const service = await startProgram(command, { ready: () => accepts(port) });
   stack.defer(() => killProcess(service));
 
-  const add = (name: string, id: string | undefined): Promise<number> =>
-    postJson(
-      `${server.ingressUrl}/Counter/${name}/add`,
-      "{}",
-      id === undefined ? {} : { "idempotency-key": id },
-    );
-  await server.register(port, () => add("first", undefined));
+  await server.register(port, () => postJson(`${server.ingressUrl}/Counter/first/add`, "{}"));
+  const callers = await startCallers(stack, await buildNodeCallers(repository), "restate", [
+    server.ingressUrl,
+  ]);
   const running = stack.move();
   return {
-    add,
+    callers,
     processorTimes: async () => ({
       serversUs: await processorTimeUs(server.process),
       servicesUs: await processorTimeUs(service),

@@ -53,7 +53,7 @@ export class DelayedCluster {
 
   private constructor(
     private readonly servers: JsonLinesProcess,
-    private readonly addresses: Addresses,
+    readonly addresses: Addresses,
   ) {}
 
   /** The first call starts the system's cluster, and `keptServers` stops it. With `release`, it has that release's nodes. */
@@ -91,8 +91,13 @@ export class DelayedCluster {
   }
 
   /** The delays apply to all data that is sent from now on. */
-  setDelays(delays: Delays): Promise<void> {
-    return this.servers.send(delays);
+  async setDelays(delays: Delays): Promise<void> {
+    await this.servers.send(delays);
+  }
+
+  /** Returns the command, changed to run in the cluster's network namespace. */
+  inNamespace(command: readonly string[]): string[] {
+    return ["nsenter", `--net=/proc/${this.servers.pid}/ns/net`, ...command];
   }
 
   /** Starts the driver of `bench network` at one of the two followers, or at the database. */
@@ -113,7 +118,6 @@ export class DelayedCluster {
 
   async #startDriver(command: readonly string[], job: Job | NetworkJob): Promise<Running> {
     await this.setDelays(NO_DELAYS);
-    const inNamespace = ["nsenter", `--net=/proc/${this.servers.pid}/ns/net`, ...command];
-    return startDriver(inNamespace, { ...job, prefix: `job${this.#jobs++}/` });
+    return startDriver(this.inNamespace(command), { ...job, prefix: `job${this.#jobs++}/` });
   }
 }

@@ -26,10 +26,10 @@ export class JsonLinesProcess implements AsyncDisposable {
     return JSON.parse(value);
   }
 
-  /** Resolves when the process has responded. */
-  async send(request: object): Promise<void> {
+  /** Returns the process's response. */
+  async send(request: object): Promise<unknown> {
     await this.#child.stdin.write(`${JSON.stringify(request)}\n`);
-    await this.read();
+    return this.read();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -17,7 +17,7 @@ import type { Member } from "../failover/cluster.ts";
 import { etcdMembers, hedgerowMembers } from "../failover/members.ts";
 import { Relays } from "./relays.ts";
 
-export type System = "hedgerow" | "hedgerow behind PgBouncer" | "etcd";
+export type System = "hedgerow" | "hedgerow behind PgBouncer" | "hedgerow for workers" | "etcd";
 
 export interface Setup {
   readonly system: System;
@@ -35,7 +35,8 @@ export interface Addresses {
 }
 
 const START_MS = 30_000;
-const NODE_FLAGS = ["--attach", "--shards", "7", "--state-prefix", "counters/"];
+const SIDECAR_FLAGS = ["--attach", "--shards", "7", "--state-prefix", "counters/"];
+const SHARED_FLAGS = ["--workers", "--state-prefix", "counters/", "--state-prefix", "plain/"];
 
 const setup: Setup = JSON.parse(process.argv[2] ?? "");
 process.on("SIGINT", () => {}); // the benchmark's end closes stdin
@@ -72,13 +73,15 @@ async function startDatabase(): Promise<string> {
 /** Starts a node. An attached process calls it without a delay, as it calls a sidecar. */
 async function startNode(node: Member, work?: NetworkWork): Promise<void> {
   const ready = afterPause(node.ready);
-  stack.adopt(await startProgram([...node.command, ...NODE_FLAGS], { ready }), killProcess);
-  if (work === undefined) return;
+  const isShared = setup.system === "hedgerow for workers";
+  const command = [...node.command, ...(isShared ? SHARED_FLAGS : SIDECAR_FLAGS)];
+  stack.adopt(await startProgram(command, { ready }), killProcess);
+  if (work === undefined || isShared) return;
   const job = { client: "hedgerow", url: node.url, work, callers: 0 } as const;
   stack.use(await startDriver(setup.driverCommand, job));
 }
 
-/** Returns the followers. The second owns all actors. */
+/** Returns the followers. With sidecars, the second owns all actors. */
 async function startNodes(store: string): Promise<Member[]> {
   const nodes = await hedgerowMembers({ store, emulator: "" }, setup.program);
   const [leader, first, second] = nodes as [Member, Member, Member];

@@ -90,9 +90,9 @@ def connect(
         ca_file: PEM file of the authority of the nodes' certificates. Default: the system's authorities.
         cert_file: PEM certificate for a proxy that asks for one, with its `key_file`.
         on_ephemeral_lost: Called when the client's ephemeral keys are lost: put them again.
-        share_requests: Whether concurrent reads, writes, acquisitions and releases share HTTP requests, and watches,
-            mirrors and subscriptions one stream. Each call keeps its own timeout and result. With False, a proxy sees
-            each call as its own method.
+        share_requests: Whether concurrent reads, writes, acquisitions, releases and actors' calls share HTTP requests,
+            and watches, mirrors and subscriptions one stream. Each call keeps its own timeout and result. With False, a
+            proxy sees each call as its own method.
         close_on_signal: Closes the client at SIGTERM and Ctrl-C, and prints no stack trace for the calls that this
             interrupts. A program that still runs a second after the close gets `SystemExit`. If that or an interrupted
             call ends the program, its status is 128 plus the signal's number. A second signal, or 8 seconds and the

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 
 import pyqwest
 
-from .._errors import closed_error
+from .._errors import HedgerowError, closed_error
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
 from .._runtime.timers import Timer
@@ -33,6 +33,9 @@ class BatchRequest:
         self._on_unsupported = on_unsupported
         self._calls = calls
         self._pending = set(calls)
+        self._is_sent = False
+        self._is_aborted = False
+        """Whether the last caller has gone."""
         self._has_started = False
         """Whether a response proves that the node has started the calls."""
         self._timer: Timer | None = None
@@ -45,6 +48,7 @@ class BatchRequest:
         if call in self._pending:
             self._pending.remove(call)
             if not self._pending:
+                self._is_aborted = True
                 self.task.cancel()
 
     async def _run(self) -> None:
@@ -54,7 +58,7 @@ class BatchRequest:
         timeout_ms = _milliseconds_of(max(call.give_up_at for call in calls) - time)
         headers = {**calls[0].headers, "connect-timeout-ms": str(timeout_ms)}
         self._expire_later()
-        response = None
+        self._is_sent, response = True, None
         try:
             async with self._service.post_stream(self._method, headers, envelope_of(content)) as response:
                 if announces_stop(response):
@@ -62,7 +66,8 @@ class BatchRequest:
                 if response.status == 200 and response.headers.get("content-type") == STREAM_TYPE:
                     await self._read_results(response)
                 else:
-                    await self._read_failure(response)
+                    whole = await read_whole(response)
+                    self._fail(whole, response_error(address, whole))
         except Exception as error:
             self._finish_all((connection_error if response is None else interrupted_error)(address, error))
 
@@ -104,13 +109,11 @@ class BatchRequest:
         else:
             self._finish_all(error)
 
-    async def _read_failure(self, response: pyqwest.Response) -> None:
-        whole = await read_whole(response)
-        error = response_error(self._service.address, whole)
-        if is_refusal(whole, error):
+    def _fail(self, response: pyqwest.FullResponse, error: HedgerowError) -> None:
+        if is_refusal(response, error):
             self._send_singly()
             return
-        if is_proxy_page(whole):
+        if is_proxy_page(response):
             self._on_unsupported()
         self._finish_all(error)
 
@@ -150,6 +153,8 @@ def _batched_call_of(call: WaitingCall, time: float) -> pb.BatchedCall:
     batched = pb.BatchedCall(
         method=call.method, request=call.content, timeout_ms=_milliseconds_of(call.deadline - time)
     )
+    if call.wait_id:
+        batched.wait_id = call.wait_id
     if call.trace:
         batched.traceparent, batched.tracestate = call.trace.get("traceparent", ""), call.trace.get("tracestate", "")
     return batched

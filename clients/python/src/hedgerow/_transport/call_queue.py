@@ -32,7 +32,7 @@ _MAX_BATCH_CALLS = 256
 _MAX_BATCH_BYTES = 256 * 1024
 """Well below the 1 MiB that nginx accepts by default."""
 _CALL_OVERHEAD = 40
-"""Maximum bytes that a batch adds to a call: the method's name, the timeout and tags, but no trace context."""
+"""Bytes that a batch adds to a call: the method's name, the timeout and tags, but no trace context or wait id."""
 _UNSUPPORTED_PAUSE = 60
 """Seconds without batches after a refused one. A proxy gets few of them, and its correction is noticed soon."""
 
@@ -54,6 +54,7 @@ class CallQueue:
         self._lone_wait: object = None
         """The last request that the node may hold."""
         self._batches: set[BatchRequest] = set()
+        self._batch_of: dict[WaitingCall, BatchRequest] = {}
         self._timer: Timer | None = None
         self._is_flush_requested = False
         """One thread wakes the loop for all, since each wake-up releases the GIL."""
@@ -73,7 +74,7 @@ class CallQueue:
     def end_request(self, request: object) -> None:
         """Call it on the loop."""
         if self._in_flight.pop(request, None) is not None and self._queued:
-            self._flush()
+            self._flush_soon()
 
     def end_blocking_request(self, request: object) -> None:
         """The same on a program's thread."""
@@ -85,9 +86,7 @@ class CallQueue:
         assert call.future is not None
         try:
             self._queued[call] = True
-            # A call that may not go alone also queues while a request could leave.
-            if self._timer is None or ((call.may_wait or call.needs_batch) and self._busy_seconds() <= 0):
-                self._flush()
+            self._on_queued(call)
             await call.future
         except BaseException:
             self._leave(call)
@@ -115,6 +114,9 @@ class CallQueue:
         if self._queued.pop(call, False):
             call.finish(error)
 
+    def pause_batches(self) -> None:
+        self._unsupported_until = now() + _UNSUPPORTED_PAUSE
+
     async def close(self) -> None:
         self._is_closed = True
         self._flush()
@@ -124,6 +126,15 @@ class CallQueue:
             for task in tasks:
                 task.cancel()
             await asyncio.wait(tasks)
+
+    def _on_queued(self, call: WaitingCall) -> None:
+        # A call that may not go alone also queues while a request could leave.
+        if self._timer is None or ((call.may_wait or call.needs_batch) and self._busy_seconds() <= 0):
+            self._flush()
+
+    def _flush_soon(self) -> None:
+        """Call it on the loop. A subclass may first wait for further calls."""
+        self._flush()
 
     def _has_lone_wait(self) -> bool:
         """Only one request in flight may wait at the node, since two would delay a release. The next is a batch."""
@@ -195,20 +206,23 @@ class CallQueue:
     def _send(self, calls: list[WaitingCall]) -> None:
         def end(_: object) -> None:
             self._batches.discard(batch)
+            for call in calls:
+                del self._batch_of[call]
             self.end_request(batch)
 
-        batch = BatchRequest(self._service, self._method, calls, self._pause_batches)
+        batch = self._new_batch(calls)
         self._batches.add(batch)
+        self._batch_of.update(dict.fromkeys(calls, batch))
         self.begin_request(batch, False, len(calls))
         batch.task.add_done_callback(end)
 
+    def _new_batch(self, calls: list[WaitingCall]) -> BatchRequest:
+        return BatchRequest(self._service, self._method, calls, self.pause_batches)
+
     def _abandon(self, call: WaitingCall) -> None:
-        for batch in self._batches:
+        if batch := self._batch_of.get(call):
             batch.abandon(call)
         self.end_request(call)
-
-    def _pause_batches(self) -> None:
-        self._unsupported_until = now() + _UNSUPPORTED_PAUSE
 
 
 def _split_batches(calls: Iterator[WaitingCall]) -> Iterator[list[WaitingCall]]:

@@ -213,6 +213,7 @@ class Calls:
         request: Request,
         timeout: float,
         headers: Mapping[str, str] | None = None,
+        is_alone: bool = False,
     ) -> Response:
         """Calls the current address once. Fails over to the next address after a transient error.
 
@@ -222,7 +223,7 @@ class Calls:
         if not self.closed.is_aborted:
             self.blocks.watch(sent_at + timeout)
         try:
-            return await connection.call(method, request, timeout, self.closed, headers)
+            return await connection.call(method, request, timeout, self.closed, headers, is_alone)
         except HedgerowError as error:
             self._handle_failure(connection, error, sent_at, timeout)
             raise
@@ -336,7 +337,8 @@ class Calls:
         silent = call.connection or self.connection
         silent.reconnect()
         self.fail_over(silent)
-        return await self.attempt(call.method, call.request, self._next_timeout(call))
+        # The duplicate of an actor's call must not share the fate of other calls.
+        return await self.attempt(call.method, call.request, self._next_timeout(call), is_alone=call.has_one_duplicate)
 
     def _attempt_blocking[Request, Response](
         self, call: _Call[Request, Response], loop: asyncio.AbstractEventLoop

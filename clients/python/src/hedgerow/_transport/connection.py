@@ -109,8 +109,9 @@ class Connection:
         timeout: float,
         closed: Signal,
         given_headers: Mapping[str, str] | None,
+        is_alone: bool = False,
     ) -> Response:
-        """Makes one attempt on the running loop. `closed` interrupts it."""
+        """Makes one attempt on the running loop. `closed` interrupts it. With `is_alone` it shares no request."""
         service = self.service()
         if given_headers is None and self.token.needs_thread:
             deadline = now() + timeout
@@ -127,7 +128,7 @@ class Connection:
                 raise connection_error(self.address, error) from None
 
         shared = self._shared_requests(service, asyncio.get_running_loop())
-        if shared is None:
+        if shared is None or is_alone:
             return await send_alone(timeout)
         needs_batch = isinstance(method, LimitedMethod) and method.is_busy
         return await shared.call(request, headers, timeout, send_alone, needs_batch)

@@ -15,6 +15,11 @@ def is_refusal(response: pyqwest.FullResponse, error: HedgerowError) -> bool:
     return error.code in REFUSAL_CODES or (response.status in _REFUSAL_STATUSES and not _is_from_node(response))
 
 
+def may_follow_forwarding(response: pyqwest.FullResponse) -> bool:
+    """nginx also sends a 404 or a redirect as the error page of a request that a node has got."""
+    return (response.status == 404 or 300 <= response.status < 400) and not _is_from_node(response)
+
+
 def is_proxy_page(response: pyqwest.FullResponse) -> bool:
     """A proxy that responds to an unknown path with a web page would fail each later request too."""
     return response.status in (200, 500) and not _is_from_node(response)

@@ -10,6 +10,7 @@ from protobuf.wkt import Duration
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._runtime.clock import now
+from .actor_queue import ActorQueue
 from .call_queue import LATE_AFTER, CallQueue
 from .service import Service, encode
 from .trace_headers import trace_headers
@@ -23,7 +24,7 @@ _NO_WAIT = Duration()
 
 
 class _Route(NamedTuple):
-    batch_method: str
+    queue: str
     method: str
     response: type[Message[Any]]
     is_shareable: Callable[[Any], object] | None = None
@@ -39,6 +40,11 @@ _ROUTES: dict[type, _Route] = {
     pb.ReleaseLockRequest: _Route("BatchClaims", "ReleaseLock", pb.ReleaseLockResponse),
     pb.AcquireSemaphoreRequest: _Route("BatchClaims", "AcquireSemaphore", pb.AcquireSemaphoreResponse),
     pb.ReleaseSemaphoreRequest: _Route("BatchClaims", "ReleaseSemaphore", pb.ReleaseSemaphoreResponse),
+    # A handler's own call holds a key's turn, and so never queues.
+    pb.SendToOwnerRequest: _Route("actors", "SendToOwner", pb.SendToOwnerResponse, lambda call: not call.callers),
+    pb.SendToOwnerOnceRequest: _Route(
+        "actors", "SendToOwnerOnce", pb.SendToOwnerOnceResponse, lambda call: not call.callers
+    ),
 }
 _CLAIM_REQUESTS = (pb.AcquireLockRequest, pb.AcquireSemaphoreRequest)
 """Each acquires a claim, or without a wait id renews one."""
@@ -52,6 +58,7 @@ class SharedRequests:
         self._address = service.address
         self._queues = {name: CallQueue(service, name, loop) for name in ("BatchReads", "BatchWrites", "BatchClaims")}
         self._queues["renewals"] = CallQueue(service, "BatchClaims", loop)  # no acquisition may delay them
+        self._queues["actors"] = ActorQueue(service, loop)
         self._acquisitions: dict[str, WaitingCall] = {}
         """Acquisitions in a queue or batch, by wait id, until they are withdrawn."""
 
@@ -71,7 +78,7 @@ class SharedRequests:
             return await send_alone(timeout)
         is_claim = isinstance(request, _CLAIM_REQUESTS)
         is_acquisition = is_claim and bool(request.wait_id)
-        queue = self._queues["renewals" if is_claim and not is_acquisition else route.batch_method]
+        queue = self._queues["renewals" if is_claim and not is_acquisition else route.queue]
         may_wait = is_acquisition and request.wait != _NO_WAIT
         if not needs_batch and not queue.must_queue(may_wait):
             queue.begin_request(send_alone, may_wait)
@@ -99,7 +106,7 @@ class SharedRequests:
         """Makes the same steps as `call` on a program's thread, for a read or write."""
         if (route := _route_of(request)) is None:
             return send_alone(timeout)
-        queue = self._queues[route.batch_method]
+        queue = self._queues[route.queue]
         if not queue.must_queue(may_wait=False):
             queue.begin_request(send_alone, may_wait=False)
             try:

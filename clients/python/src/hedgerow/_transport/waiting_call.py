@@ -26,6 +26,7 @@ class WaitingCall:
         "needs_batch",
         "outcome",
         "trace",
+        "wait_id",
     )
 
     def __init__(
@@ -46,6 +47,8 @@ class WaitingCall:
         """Whether the node may hold the call, if it goes as its own method."""
         self.needs_batch = False
         """Whether the call leaves in a batch even if no other call joins it."""
+        self.wait_id = ""
+        """The id by which CancelWait reaches an actor's call in its batch."""
         self.deadline = now() + timeout
         self.give_up_at = self.deadline + grace_of(timeout)
         self.outcome: Outcome = None

@@ -231,3 +231,14 @@ test.each([-1, 0.5, NaN, 9e15, "1"])("passTime refuses %p", async (ms) => {
     "passTime: the duration is invalid",
   );
 });
+
+test("step.node fails in a pure actor's method, even with the option node", async () => {
+  const Pure = actor({
+    prefix: "pure/",
+    pure: true,
+    initial: {},
+    methods: { own: method((_state, step) => step.node.owned(step.key) !== null) },
+  });
+  const offline = offlineActor(Pure, { node: { owned: () => null } as never });
+  await expect(offline.call.own()).rejects.toThrow("in an activity or an alarm, or remove pure");
+});

@@ -23,6 +23,11 @@ type Script = (counter: Counter, step: KeyStep, clock: { nowMs: number }) => unk
 
 const add: Script = (counter) => ++counter.count;
 const read: Script = (counter) => counter.count;
+const take =
+  (ms: number): Script =>
+  (_, _step, clock) => {
+    clock.nowMs += ms;
+  };
 const NODE = { name: "the node" };
 const ACTIVITY_ID = "01234567-89ab-cdef-0123-456789abcdef";
 
@@ -133,7 +138,7 @@ test.each<[string, Script]>([
   ["a deletion", (_, step) => step.delete()],
   ["an alarm without a delay", (_, step) => step.setAlarm(0)],
   ["a named alarm in the past", (_, step) => step.setAlarmAt(new Date(0), "renew")],
-  ["20 ms", (_, _step, clock) => void (clock.nowMs += 20)],
+  ["20 ms", take(20)],
   ["256 KiB of replies", () => "x".repeat(256 * 1024)],
   [
     "256 KiB of inputs",
@@ -153,10 +158,6 @@ test("no call begins after its timeout, or after the signal", async () => {
 });
 
 test("each step reports its own duration", async () => {
-  const take =
-    (ms: number): Script =>
-    (_, _step, clock) =>
-      void (clock.nowMs += ms);
   const { chain } = await chainOf(true, [take(3), take(0), take(7)]);
   expect(chain.map(({ durationMs }) => durationMs)).toEqual([3, 0, 7]);
 });

@@ -29,6 +29,11 @@ export class AwaitedId {
     return this.#ended.signal;
   }
 
+  /** Whether the step still runs, and may be stored. */
+  get goesOn(): boolean {
+    return this.#isRunning && !this.#ended.signal.aborted;
+  }
+
   /** Returns the result of the step, or throws when its own sender's wait ends. */
   async race<T>(step: Promise<T>): Promise<T> {
     const settled = step.finally(() => (this.#isRunning = false));

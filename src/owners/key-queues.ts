@@ -74,8 +74,8 @@ export interface KeyTurn extends HandlerGuard {
   readonly waitingDepth: () => number;
   /** The most alarm handlers that led to one of these messages. */
   readonly waitingAlarmDepth: () => number;
-  /** Returns the message's timeout with its cause. `timeoutMs` was left when the turn began. */
-  explainTimeout(timeout: HedgerowError, timeoutMs: number): HedgerowError;
+  /** Returns the message's timeout with its cause. `timeoutMs` was left when the turn began. `goesOn`: see `AwaitedId`. */
+  explainTimeout(timeout: HedgerowError, timeoutMs: number, goesOn?: boolean): HedgerowError;
 }
 
 interface Waiter extends Expiring {
@@ -334,8 +334,8 @@ export class KeyQueues {
           (max, each) => Math.max(max, alarmDepthOf(each.message)),
           0,
         ),
-      explainTimeout: (timeout, timeoutMs) =>
-        this.#storeError(queue, timeoutMs) ??
+      explainTimeout: (timeout, timeoutMs, goesOn = false) =>
+        this.#storeError(queue, timeoutMs, goesOn) ??
         (timeout.reason === "deadline" ? notDoneError(this.#explainDelay(queue, waited)) : timeout),
       markStuck: () => {
         queue.isStuck = true;
@@ -390,10 +390,10 @@ export class KeyQueues {
     return blocked ?? notStartedError("timeout", this.#explainDelay(queue, waiter));
   }
 
-  #storeError(queue: KeyQueue, timeoutMs: number): HedgerowError | null {
+  #storeError(queue: KeyQueue, timeoutMs: number, goesOn: boolean): HedgerowError | null {
     const problem = this.#storeProblem(queue, timeoutMs);
     if (problem === null) return null;
-    const errorOf = queue.stage === "commit" ? lateCommitError : storeUnavailableError;
+    const errorOf = goesOn || queue.stage === "commit" ? lateCommitError : storeUnavailableError;
     return errorOf(`sendToOwner: ${problem}`);
   }
 

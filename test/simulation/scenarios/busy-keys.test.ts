@@ -1,6 +1,8 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
 import { QueuePace } from "../../../src/concurrency/queue-pace.ts";
-import type { HedgerowError } from "../../../src/errors.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
 import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
@@ -105,4 +107,42 @@ test("the step of a call with an id gets its signal when the last caller of that
   const leftAt = story.now;
   expect(story.send("")).toBe("0");
   expect(story.now - leftAt).toBeLessThan(200);
+});
+
+/** Sends a call with an id that waits for its turn, and whose record's read outlasts its timeout. Then sends its retry. */
+function outlastRead(story: StepStory, onWaiting = () => {}) {
+  const { machine, core } = story.owner;
+  const { reader } = core.log;
+  const get = reader.get.bind(reader);
+  using _ = spyOn(reader, "get").mockImplementation(async (...read) => {
+    if (read[0].startsWith(CALL_ROWS)) await sleep(machine, 1_500);
+    return await get(...read);
+  });
+  const send = (timeoutMs: number) =>
+    story.client.core.owners.messages.send(KEY, "move", { id: "one", timeoutMs }).then(textOf);
+  story.pass(20);
+  const first = send(1_000).catch(HedgerowError.from);
+  story.pass(20);
+  onWaiting();
+  story.pass(500);
+  const retry = send(10_000);
+  return { first: story.value(first), retry };
+}
+
+test("a call whose step goes on for another caller of its id is not told that nothing was done", () => {
+  const story = slowStory(100);
+  void story.start("");
+  const { first, retry } = outlastRead(story);
+  expect([story.value(retry), first]).toMatchObject(["1", { code: "timeout" }]);
+});
+
+test("a step that has outlasted its sender gives way to a due alarm without an unhandled rejection", () => {
+  const story = slowStory(100);
+  story.send("move");
+  void story.start("", { timeoutMs: 95 }).catch(() => {}); // fails, so the next step reads the key again
+  const { retry } = outlastRead(story, () =>
+    story.put({ at: story.wallMs - 1_000 }, ALARM_ROWS + KEY),
+  );
+  expect(story.value(retry)).toBe("2");
+  expect(story.game).toEqual({ moves: 2, rings: 1 });
 });

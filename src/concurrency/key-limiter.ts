@@ -1,3 +1,4 @@
+import { HedgerowError } from "../errors.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { CALL_BOUNDS, CallLimiter } from "./call-limiter.ts";
@@ -5,6 +6,8 @@ import { QueuePace } from "./queue-pace.ts";
 
 /** Maximum running calls of one key: two full chains, and half of a `CallLimiter`. */
 export const MAX_KEY_CALLS = CALL_BOUNDS.running / 2;
+/** Minimum calls of a key that keep it busy. With fewer, its pace would only be that of its callers. */
+const MIN_BUSY_CALLS = MAX_KEY_CALLS / 2;
 /** Minimum milliseconds of one period of a key's pace. */
 const PERIOD_MS = 100;
 
@@ -13,7 +16,7 @@ type Bind<T> = (work: () => Promise<T>) => () => Promise<T>;
 /** The calls of one key, while it has any. */
 interface KeyCalls {
   running: number;
-  /** Created when the key first reaches its limit. */
+  /** Created when the key reaches its limit, and dropped below `MIN_BUSY_CALLS`. */
   queue: KeyQueue | null;
   waiting: number;
 }
@@ -21,9 +24,9 @@ interface KeyCalls {
 interface KeyQueue {
   readonly limiter: CallLimiter;
   readonly pace: QueuePace;
-  /** The start of the present period, and its successful calls. */
+  /** The start of the present period, and the number of its calls that a handler has ended. */
   since: number;
-  successes: number;
+  handled: number;
 }
 
 /** Keeps one busy key from taking all running calls of a further limiter. Its other calls wait here, or are refused early. */
@@ -68,10 +71,15 @@ export class KeyLimiter {
     calls.running++;
     try {
       const result = await work();
-      if (calls.queue !== null) this.#countSuccess(calls.queue);
+      if (calls.queue !== null) this.#countHandled(calls.queue);
       return result;
+    } catch (error) {
+      if (calls.queue !== null && HedgerowError.is(error, "rejected", "handler_failed"))
+        this.#countHandled(calls.queue);
+      throw error;
     } finally {
       calls.running--;
+      if (calls.waiting === 0 && calls.running < MIN_BUSY_CALLS) calls.queue = null;
       calls.queue?.limiter.startWaiting();
       this.#dropIfUnused(key, calls);
     }
@@ -82,16 +90,16 @@ export class KeyLimiter {
     const mayStart = () => calls.running < MAX_KEY_CALLS;
     // The signal never aborts. A waiting call notices a stop when it gets a slot.
     const limiter = new CallLimiter(clock, new AbortController().signal, CALL_BOUNDS, mayStart);
-    return { limiter, pace: new QueuePace(), since: clock.now(), successes: 0 };
+    return { limiter, pace: new QueuePace(), since: clock.now(), handled: 0 };
   }
 
-  #countSuccess(queue: KeyQueue): void {
+  #countHandled(queue: KeyQueue): void {
     const now = this.clock.now();
-    queue.successes++;
+    queue.handled++;
     if (now - queue.since < PERIOD_MS) return;
-    queue.pace.record(now - queue.since, queue.successes);
+    queue.pace.record(now - queue.since, queue.handled);
     queue.since = now;
-    queue.successes = 0;
+    queue.handled = 0;
   }
 
   #dropIfUnused(key: string, calls: KeyCalls): void {

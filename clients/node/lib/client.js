@@ -7718,6 +7718,7 @@ class QueuePace {
 
 // src/concurrency/key-limiter.ts
 var MAX_KEY_CALLS = CALL_BOUNDS.running / 2;
+var MIN_BUSY_CALLS = MAX_KEY_CALLS / 2;
 var PERIOD_MS = 100;
 
 class KeyLimiter {
@@ -7756,10 +7757,16 @@ class KeyLimiter {
     try {
       const result = await work();
       if (calls.queue !== null)
-        this.#countSuccess(calls.queue);
+        this.#countHandled(calls.queue);
       return result;
+    } catch (error) {
+      if (calls.queue !== null && HedgerowError.is(error, "rejected", "handler_failed"))
+        this.#countHandled(calls.queue);
+      throw error;
     } finally {
       calls.running--;
+      if (calls.waiting === 0 && calls.running < MIN_BUSY_CALLS)
+        calls.queue = null;
       calls.queue?.limiter.startWaiting();
       this.#dropIfUnused(key, calls);
     }
@@ -7768,16 +7775,16 @@ class KeyLimiter {
     const { clock } = this;
     const mayStart = () => calls.running < MAX_KEY_CALLS;
     const limiter = new CallLimiter(clock, new AbortController().signal, CALL_BOUNDS, mayStart);
-    return { limiter, pace: new QueuePace, since: clock.now(), successes: 0 };
+    return { limiter, pace: new QueuePace, since: clock.now(), handled: 0 };
   }
-  #countSuccess(queue) {
+  #countHandled(queue) {
     const now = this.clock.now();
-    queue.successes++;
+    queue.handled++;
     if (now - queue.since < PERIOD_MS)
       return;
-    queue.pace.record(now - queue.since, queue.successes);
+    queue.pace.record(now - queue.since, queue.handled);
     queue.since = now;
-    queue.successes = 0;
+    queue.handled = 0;
   }
   #dropIfUnused(key, calls) {
     if (calls.running + calls.waiting === 0 && this.#byKey.get(key) === calls)

@@ -48,8 +48,8 @@ test("a handler's message does not queue behind the messages that wait for handl
       return new Response(new Uint8Array(), { headers: { "content-type": "application/proto" } });
     },
   });
-  const outer = Array.from({ length: CALL_BOUNDS.running }, () =>
-    client.sendToOwner({ key: "order" }),
+  const outer = Array.from({ length: CALL_BOUNDS.running }, (_, i) =>
+    client.sendToOwner({ key: `order ${i}` }),
   );
   await until(() => requests === CALL_BOUNDS.running);
   await client.sendToOwner({ key: "stock", callers: "order" });

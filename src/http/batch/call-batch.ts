@@ -215,8 +215,10 @@ export class CallBatch {
   /** Never throws. Not async, since a suspended function would keep the batch's request in memory. */
   #start(call: RunningCall, { request, waitId }: CallInBatch): void {
     const carried = this.kind.carried.get(call.method);
-    if (carried === undefined || (carried.mustBeFirst && call.index > 0))
-      return this.#end(call, SEND_ALONE, "send_alone");
+    if (carried === undefined || (carried.mustBeFirst && call.index > 0)) {
+      this.#end(call, SEND_ALONE, "send_alone");
+      return;
+    }
     this.kind.deadlines.add(call);
     try {
       void this.#finish(carried, call, this.#handle(carried, call, request, waitId));

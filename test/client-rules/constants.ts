@@ -178,6 +178,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "fullLoadCalls",
     },
     {
+      what: "time for which a request with actors' calls holds back the next",
+      ms: 1,
+      why: "Calls that are made together share a request, and none waits for another's result.",
+      typescript: "call-queue.ts PACE_MS",
+      python: "_transport/actor_queue.py _PACE",
+      go: "actorCallPace",
+    },
+    {
       what: "maximum calls of a batch",
       count: 256,
       why: "The cost of the request is then negligible, and one failure hits few calls.",

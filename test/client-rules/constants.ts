@@ -886,6 +886,22 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
   ],
   "steps and rejections": [
     {
+      what: "time in which a chain begins further calls",
+      ms: 20,
+      why: "A slow method delays the earlier replies of its chain only briefly.",
+      typescript: "chain-limits.ts MAX_CHAIN_MS",
+      python: "_attach/chain.py _MAX_CHAIN_TIME",
+      go: "maxChainTime",
+    },
+    {
+      what: "bytes of replies and inputs after which a chain begins no further call",
+      count: 262_144,
+      why: "Its result usually stays below the 1 MiB that nginx accepts by default.",
+      typescript: "chain-limits.ts MAX_CHAIN_BYTES",
+      python: "_attach/chain.py _MAX_CHAIN_BYTES",
+      go: "maxChainBytes",
+    },
+    {
       what: "maximum bytes of a state",
       count: 65_536,
       why: "The state travels with each message, and the node refuses a larger one.",

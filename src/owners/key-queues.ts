@@ -1,12 +1,13 @@
 import type { LostWorkerCheck } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import type { HandlerGuard } from "../messaging/handler-runner.ts";
-import { Deadlines, type Expiring } from "../concurrency/deadlines.ts";
+import { Deadlines } from "../concurrency/deadlines.ts";
 import { QueuePace } from "../concurrency/queue-pace.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { ALARM_ID, alarmDepthOf, type CalledMessage, cycleOf } from "./callers.ts";
+import { type ChainableCall, KeyWaiter, MAX_WAIT_SHARE, type WaiterHost } from "./key-waiter.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 import {
   behindStoreError,
@@ -30,8 +31,6 @@ const MAX_KEY_WAITING = 2_560;
 const KEY_FULL_MS = 250;
 /** Maximum messages of a state prefix behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
 const MAX_BEHIND_ALARMS = 256;
-/** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
-const MAX_WAIT_SHARE = 0.9;
 const NO_CALLS: readonly WaitingCall[] = [];
 
 /** The work of a turn. Only the steps of a key with a state wait for memory or the database, and only alarms and queued calls for a slot. */
@@ -78,20 +77,6 @@ export interface KeyTurn extends HandlerGuard {
   explainTimeout(timeout: HedgerowError, timeoutMs: number, goesOn?: boolean): HedgerowError;
 }
 
-interface Waiter extends Expiring {
-  readonly message: CalledMessage;
-  readonly since: number;
-  /** Number of the key's messages that were before it when it began to wait. */
-  readonly ahead: number;
-  readonly resolve: (turn: KeyTurn) => void;
-  readonly fail: (error: unknown) => void;
-  /** Present for a call of an actor. */
-  readonly asCall?: WaitingCall | undefined;
-}
-
-/** What a chain needs of a waiting call. */
-export type ChainableCall = Pick<WaitingCall, "call" | "message" | "trace">;
-
 /** A key whose handler is busy with a message. */
 interface KeyQueue {
   /** The message that has the turn. */
@@ -111,7 +96,7 @@ interface KeyQueue {
   /** How fast the turns have passed since the key was last idle; null until one has. */
   readonly pace: QueuePace | null;
   /** In FIFO order; null until a message waits. */
-  waiters: Set<Waiter> | null;
+  waiters: Set<KeyWaiter> | null;
 }
 
 /**
@@ -124,6 +109,11 @@ export class KeyQueues {
   /** The queues in the stage "slot", by state prefix. */
   readonly #awaitingSlot = new Map<string, Set<KeyQueue>>();
   readonly #maxWaiting: number;
+  readonly #host: WaiterHost = {
+    lateError: (waiter, timeoutMs) => this.#lateError(waiter, timeoutMs),
+    explainDelay: (waiter) => this.#explainDelay(this.#queueOf(waiter.message.key), waiter),
+    onSettled: ({ message }) => void this.#queueOf(message.key).calls++,
+  };
   #waiting = 0;
 
   constructor(
@@ -173,47 +163,16 @@ export class KeyQueues {
     moved.throwIfAborted();
     const waiters = this.#admit(message, operation.remainingMs());
     if (chainable !== undefined) this.#checkPace(message.key, chainable, operation.remainingMs());
-    const { promise, resolve, reject } = Promise.withResolvers<KeyTurn | Uint8Array>();
-    // A waiter leaves the queue at once, so it never gets a turn that it would not release.
-    const end = (error: unknown) => {
-      if (waiters.delete(waiter)) reject(error);
-    };
-    // The errors of `fail` say that nothing was done, which only the end of a joined call's chain can show.
-    let joined: { deferred?: unknown } | null = null;
-    const fail = (error: unknown) => {
-      if (joined === null) end(error);
-      else joined.deferred ??= error;
-    };
-    const timeoutMs = operation.remainingMs();
-    const since = this.clock.now();
-    const deadline = since + MAX_WAIT_SHARE * timeoutMs;
-    const expire = () => {
-      if (!waiters.has(waiter)) return;
-      fail(this.#lateError(waiter, timeoutMs));
-      if (joined === null) return;
-      const why = () => this.#explainDelay(this.#queues.get(message.key) as KeyQueue, waiter);
-      operation.onEnd((reason) => {
-        if (waiters.has(waiter)) end(reason.code === "timeout" ? notDoneError(why()) : reason);
-      });
-    };
-    const asCall: WaitingCall | undefined = chainable && {
-      ...chainable,
-      remainingMs: () => (waiters.has(waiter) ? operation.remainingMs() : 0),
-      join: () => void (joined = {}),
-      settle: (verdict) => {
-        joined = null;
-        (this.#queues.get(message.key) as KeyQueue).calls++;
-        if (!(verdict instanceof Uint8Array)) end(verdict);
-        else if (waiters.delete(waiter)) resolve(verdict);
-      },
-      leave() {
-        const { deferred } = joined ?? {};
-        joined = null;
-        if (deferred !== undefined) end(deferred);
-      },
-    };
     const ahead = position === "first" ? 1 : waiters.size + 1;
-    const waiter: Waiter = { message, since, ahead, resolve, fail, deadline, expire, asCall };
+    const since = this.clock.now();
+    const waiter = new KeyWaiter(this.#host, {
+      message,
+      operation,
+      waiters,
+      since,
+      ahead,
+      chainable,
+    });
     if (position === "first") prepend(waiters, waiter);
     else waiters.add(waiter);
     // A key has at most one alarm and one queued call that wait. No share limits those, so they must not fill the limit.
@@ -221,10 +180,10 @@ export class KeyQueues {
     this.#waiting += messages;
     this.#deadlines.add(waiter);
     const { callerSignal } = operation;
-    const unfollowCaller = callerSignal && onAbort(callerSignal, () => end(operation.ended));
-    const unfollowMove = onAbort(moved, () => fail(moved.reason));
+    const unfollowCaller = callerSignal && onAbort(callerSignal, () => waiter.end(operation.ended));
+    const unfollowMove = onAbort(moved, () => waiter.fail(moved.reason));
     try {
-      return await promise;
+      return await waiter.promise;
     } finally {
       unfollowCaller?.();
       unfollowMove();
@@ -251,9 +210,14 @@ export class KeyQueues {
     });
   }
 
+  /** The queue of a key whose turn is taken. */
+  #queueOf(key: string): KeyQueue {
+    return this.#queues.get(key) as KeyQueue;
+  }
+
   /** Returns the waiters of the message's key. Throws if the message must not wait. */
-  #admit(message: CalledMessage, timeoutMs: number): Set<Waiter> {
-    const queue = this.#queues.get(message.key) as KeyQueue;
+  #admit(message: CalledMessage, timeoutMs: number): Set<KeyWaiter> {
+    const queue = this.#queueOf(message.key);
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0 && cycle.every(({ awaits }) => awaits)) throw cycleError(cycle);
     if (queue.isStuck) throw this.#stuckError(queue);
@@ -269,7 +233,7 @@ export class KeyQueues {
 
   /** Throws `overloaded` for a call that cannot end in time. A retry of the running call only waits for its record. */
   #checkPace(key: string, { call: { callId } }: ChainableCall, timeoutMs: number): void {
-    const { message, waiters, pace } = this.#queues.get(key) as KeyQueue;
+    const { message, waiters, pace } = this.#queueOf(key);
     const { size = 0 } = waiters ?? {};
     if (size === 0 || (callId !== undefined && callId.id === message.callId?.id)) return;
     pace?.check(key, size + 1, timeoutMs);
@@ -287,14 +251,16 @@ export class KeyQueues {
     const prefix = this.prefixOf(queue.message.key);
     queue.awaitingSlot = this.#awaitingSlot.getOrInsertComputed(prefix, () => new Set()).add(queue);
     if (queue.waiters === null || behindAlarms(queue) <= MAX_BEHIND_ALARMS) return;
-    for (const { fail, deadline } of queue.waiters)
-      fail(slotError(queue.message.key, (deadline - queue.stageSince) / MAX_WAIT_SHARE));
+    for (const waiter of queue.waiters)
+      waiter.fail(
+        slotError(queue.message.key, (waiter.deadline - queue.stageSince) / MAX_WAIT_SHARE),
+      );
   }
 
   #beginTurn(
     message: CalledMessage,
-    waiters: Set<Waiter> | null,
-    waited: Waiter | null = null,
+    waiters: Set<KeyWaiter> | null,
+    waited: KeyWaiter | null = null,
   ): KeyTurn {
     const since = this.clock.now();
     const queue: KeyQueue = {
@@ -340,7 +306,7 @@ export class KeyQueues {
       markStuck: () => {
         queue.isStuck = true;
         const error = this.#stuckError(queue);
-        for (const { fail } of queue.waiters ?? []) fail(error);
+        for (const waiter of queue.waiters ?? []) waiter.fail(error);
       },
     };
   }
@@ -377,9 +343,9 @@ export class KeyQueues {
     return this.#blockedError(queue, 0) ?? stuckHandlerError(this.#handlerOf(queue));
   }
 
-  #lateError(waiter: Waiter, timeoutMs: number): HedgerowError {
+  #lateError(waiter: KeyWaiter, timeoutMs: number): HedgerowError {
     const { message } = waiter;
-    const queue = this.#queues.get(message.key) as KeyQueue;
+    const queue = this.#queueOf(message.key);
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0) return cycleError(cycle);
     const fullWorkers = this.explainWait(message.key);
@@ -398,7 +364,7 @@ export class KeyQueues {
   }
 
   /** Blames the present turn if it has taken half of the waiter's time, and else the turns before it. */
-  #explainDelay(queue: KeyQueue, waiter: Waiter | null): string {
+  #explainDelay(queue: KeyQueue, waiter: KeyWaiter | null): string {
     const silentHome = queue.worker?.silentHome();
     if (silentHome) return explainSilentHome(queue.message.key, silentHome);
     const handler = this.#handlerOf(queue);
@@ -421,14 +387,14 @@ function behindAlarms({ awaitingSlot }: KeyQueue): number {
   return awaitingSlot?.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0) ?? 0;
 }
 
-function* frontCalls(waiters: ReadonlySet<Waiter>): Generator<WaitingCall> {
+function* frontCalls(waiters: ReadonlySet<KeyWaiter>): Generator<WaitingCall> {
   for (const { asCall } of waiters) {
     if (asCall === undefined) return;
     yield asCall;
   }
 }
 
-function prepend(waiters: Set<Waiter>, first: Waiter): void {
+function prepend(waiters: Set<KeyWaiter>, first: KeyWaiter): void {
   const all = [first, ...waiters];
   waiters.clear();
   for (const waiter of all) waiters.add(waiter);

@@ -128,7 +128,7 @@ export class WorkerServer extends AttachServer {
     const missing = new MissingWorkers({ ...shared, directory, owners, slowStart });
     memory.serviceOf = (prefix) => this.serviceOf(prefix);
     memory.maxMessages = maxCalls;
-    owners.messages.holdBack = (prefix, operation) => missing.hold(prefix, operation);
+    owners.messages.sender.holdBack = (prefix, operation) => missing.hold(prefix, operation);
     this.forwarder = new HomeForwarder({ ...shared, directory, members });
     this.placement = new WorkerPlacement({
       ...{ self, logger, owners, election, directory },

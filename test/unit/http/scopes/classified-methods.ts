@@ -230,6 +230,8 @@ export const OPEN_METHODS: Readonly<Partial<Record<MethodName, OpenMethod>>> = {
       ),
       within("results.change", STEP_CHANGE),
       within("results.changeWithActivities", STEP_CHANGE),
+      within("results.chain", "reply failure rejection.code rejection.text durationMs"),
+      within("results.chain.change", STEP_CHANGE),
     ].join(" "),
   ),
   detach: withoutNames("attachment received"),

@@ -21,7 +21,7 @@ import {
   slotError,
   stuckHandlerError,
 } from "./turn-errors.ts";
-import type { WaitingCall } from "./waiting-calls.ts";
+import type { JoinableCall } from "./waiting-calls.ts";
 
 /** Maximum waiting messages of a node, for all keys together, unless its limit of calls is higher. */
 const MAX_WAITING = 10_000;
@@ -31,7 +31,7 @@ const MAX_KEY_WAITING = 2_560;
 const KEY_FULL_MS = 250;
 /** Maximum messages of a state prefix behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
 const MAX_BEHIND_ALARMS = 256;
-const NO_CALLS: readonly WaitingCall[] = [];
+const NO_CALLS: readonly JoinableCall[] = [];
 
 /** The work of a turn. Only the steps of a key with a state wait for memory or the database, and only alarms and queued calls for a slot. */
 export type TurnStage = "handler" | "read" | "commit" | "slot" | "memory";
@@ -64,7 +64,7 @@ export interface KeyTurn extends HandlerGuard {
   /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
   readonly setLostWorkerCheck: (check: LostWorkerCheck) => void;
   /** The calls of an actor at the front of the queue, up to the first other waiter. */
-  readonly waitingCalls: () => Iterable<WaitingCall>;
+  readonly waitingCalls: () => Iterable<JoinableCall>;
   /** Whether a call with this id waits for the turn. */
   readonly hasWaitingId: (id: string) => boolean;
   /** Number of messages that wait for this turn's end. */
@@ -387,7 +387,7 @@ function behindAlarms({ awaitingSlot }: KeyQueue): number {
   return awaitingSlot?.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0) ?? 0;
 }
 
-function* frontCalls(waiters: ReadonlySet<KeyWaiter>): Generator<WaitingCall> {
+function* frontCalls(waiters: ReadonlySet<KeyWaiter>): Generator<JoinableCall> {
   for (const { asCall } of waiters) {
     if (asCall === undefined) return;
     yield asCall;

@@ -4,13 +4,13 @@ import type { Operation } from "../runtime/operation.ts";
 import type { CalledMessage } from "./callers.ts";
 import type { KeyTurn } from "./key-queues.ts";
 import { notDoneError } from "./turn-errors.ts";
-import type { WaitingCall } from "./waiting-calls.ts";
+import type { JoinableCall } from "./waiting-calls.ts";
 
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
 export const MAX_WAIT_SHARE = 0.9;
 
 /** What a chain needs of a waiting call. */
-export type ChainableCall = Pick<WaitingCall, "call" | "message" | "trace">;
+export type ChainableCall = Pick<JoinableCall, "call" | "message" | "trace">;
 
 /** What a waiter needs of `KeyQueues`. */
 export interface WaiterHost {
@@ -37,7 +37,7 @@ export class KeyWaiter implements Expiring {
   readonly ahead: number;
   readonly deadline: number;
   /** Present for a call of an actor. */
-  readonly asCall: WaitingCall | undefined;
+  readonly asCall: JoinableCall | undefined;
   readonly #operation: Operation;
   readonly #waiters: Set<KeyWaiter>;
   readonly #timeoutMs: number;

@@ -4,7 +4,7 @@ import type { CallId } from "../portable/actors/call-id.ts";
 import type { HedgerowError } from "../errors.ts";
 
 /** A call to an actor at the key's owner. */
-export interface ActorCall {
+export interface ArrivedCall {
   readonly data: Uint8Array;
   /** The id that the caller has given, if any. */
   readonly callId: CallId | undefined;
@@ -19,8 +19,8 @@ export interface ActorCall {
 }
 
 /** A call that waits for its key's turn. */
-export interface WaitingCall {
-  readonly call: ActorCall;
+export interface JoinableCall {
+  readonly call: ArrivedCall;
   readonly message: { readonly id: string; readonly attempt: number; readonly from: string };
   readonly trace: TraceHeaders | undefined;
   /** Milliseconds for which its sender still waits; 0 if it has left. */

@@ -1,6 +1,6 @@
 import type { ChainedStep } from "../../api/step-runner.ts";
 import type { StepMessage } from "../../owners/key-messages.ts";
-import type { WaitingCall } from "../../owners/waiting-calls.ts";
+import type { JoinableCall } from "../../owners/waiting-calls.ts";
 import {
   MAX_CHAIN_BYTES,
   MAX_CHAIN_CALLS,
@@ -17,7 +17,7 @@ const MAX_REMEMBERED = 4_096;
 const SLOW_TRIP_MS = 100;
 /** Maximum calls of a slow method that join no chain. */
 const MAX_LONE_CALLS = 16;
-const NONE: readonly WaitingCall[] = [];
+const NONE: readonly JoinableCall[] = [];
 
 /** Chooses the waiting calls that follow a step in its chain. */
 export class ChainPlanner {
@@ -30,10 +30,10 @@ export class ChainPlanner {
   readonly #slowMethods = new RecentMap<string, number>(MAX_REMEMBERED);
 
   /** The calls at the front of the key's queue that may follow `head`. */
-  followersOf(prefix: string, head: StepMessage): readonly WaitingCall[] {
+  followersOf(prefix: string, head: StepMessage): readonly JoinableCall[] {
     if (head.call.runsAlone) return NONE;
     const maxLength = this.#lengths.get(head.context.key) ?? MAX_CHAIN_CALLS - 1;
-    const followers: WaitingCall[] = [];
+    const followers: JoinableCall[] = [];
     let ids: Set<string> | undefined;
     let bytes = head.call.data.length;
     for (const waiting of head.waitingCalls()) {

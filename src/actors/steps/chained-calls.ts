@@ -2,16 +2,16 @@ import type { ChainedStep, Follower, StepOutcome } from "../../api/step-runner.t
 import { HedgerowError, isRejected, rejectedError } from "../../errors.ts";
 import { checkBytes } from "../../limits.ts";
 import { handlerFailedError } from "../../messaging/handler-runner.ts";
-import type { ActorCall, WaitingCall } from "../../owners/waiting-calls.ts";
+import type { ArrivedCall, JoinableCall } from "../../owners/waiting-calls.ts";
 import { type CallRecord, RecordedCall, type Verdict } from "./call-records.ts";
 
 /** A call of a chain. */
 export interface ChainLink {
-  readonly call: ActorCall;
+  readonly call: ArrivedCall;
   /** Present if the call has an id. */
   readonly recorded: RecordedCall | undefined;
   /** Absent for the chain's first call, which has the key's turn. */
-  readonly waiting?: WaitingCall | undefined;
+  readonly waiting?: JoinableCall | undefined;
 }
 
 /** A call whose handler has run. */
@@ -23,11 +23,11 @@ export interface RanLink extends ChainLink {
 }
 
 /** Throws `too_large` for a key that is too long for an id. */
-export function linkOf(key: string, call: ActorCall, waiting?: WaitingCall): ChainLink {
+export function linkOf(key: string, call: ArrivedCall, waiting?: JoinableCall): ChainLink {
   return { call, recorded: call.callId && new RecordedCall(key, call.callId, call.data), waiting };
 }
 
-export function followerOf(waiting: WaitingCall): Follower {
+export function followerOf(waiting: JoinableCall): Follower {
   const { call, message, trace, remainingMs } = waiting;
   const { id, attempt, from } = message;
   const { traceparent = "", tracestate = "" } = trace ?? {};

@@ -10,7 +10,7 @@ import {
   keyMovedError,
   noResultError,
 } from "../../owners/step-errors.ts";
-import type { WaitingCall } from "../../owners/waiting-calls.ts";
+import type { JoinableCall } from "../../owners/waiting-calls.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { SMALL_VALUE_BYTES } from "../../store/small-values.ts";
 import { storedLengthOf } from "../activities/owner/activity-change.ts";
@@ -148,7 +148,7 @@ export class MessageSteps {
     }
   }
 
-  #followersOf({ prefix, message, stored }: ChainRun): readonly WaitingCall[] {
+  #followersOf({ prefix, message, stored }: ChainRun): readonly JoinableCall[] {
     const followers = this.#planner.followersOf(prefix, message);
     if (followers.length === 0) return followers;
     // A call with an id would fail for such a key, and each call gives way to the alarms that were due at its arrival.

@@ -5,22 +5,22 @@ import { isRejected, messageOf, type Rejected } from "../../errors.ts";
 import { ActivityStartSchema, NamedAlarmChangesSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
 import { truncate } from "../../runtime/truncate.ts";
-import type { CallResult, HandlerResult, WireChange } from "./result-sender.ts";
+import type { ChainedCallResult, HandlerResult, WireChange } from "./result-sender.ts";
 
 /** Maximum characters of a handler's error. The node passes on no more. */
 const MAX_FAILURE_CHARACTERS = 500;
 
 /** Throws `too_large`. */
-export function replyResult(value: Uint8Array, maxBytes: number): CallResult {
+export function replyResult(value: Uint8Array, maxBytes: number): ChainedCallResult {
   checkBytes("reply", value, maxBytes);
   return { result: { case: "reply", value } };
 }
 
-export function rejectionResult({ message, code, text }: Rejected): CallResult {
+export function rejectionResult({ message, code, text }: Rejected): ChainedCallResult {
   return { result: { case: "failure", value: message }, rejection: { code, text } };
 }
 
-export function failureResult(thrown: unknown): CallResult {
+export function failureResult(thrown: unknown): ChainedCallResult {
   const value = truncate(messageOf(thrown), MAX_FAILURE_CHARACTERS);
   return { result: { case: "failure", value } };
 }
@@ -47,7 +47,7 @@ export function chainResult(steps: readonly ChainedStep[]): HandlerResult {
   return { result: { case: undefined }, chain, firstAlone };
 }
 
-function thrownResult(thrown: unknown): CallResult {
+function thrownResult(thrown: unknown): ChainedCallResult {
   return isRejected(thrown) ? rejectionResult(thrown) : failureResult(thrown);
 }
 

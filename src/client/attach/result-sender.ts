@@ -21,18 +21,18 @@ const CHAINED_RESULT_BYTES = 32;
 export type WireChange = Omit<StepChange, "$typeName" | "$unknown">;
 
 /** The result of a handler that has run. */
-export interface CallResult {
+export interface ChainedCallResult {
   readonly result: ChainedResult["result"];
   readonly rejection?: Rejection;
   readonly change?: WireChange;
 }
 
 /** A `DeliveryResult` without its number. */
-export interface HandlerResult extends Omit<CallResult, "result"> {
+export interface HandlerResult extends Omit<ChainedCallResult, "result"> {
   readonly result: DeliveryResult["result"];
   readonly wasInterrupted?: boolean;
   readonly changeWithActivities?: WireChange;
-  readonly chain?: (CallResult & { readonly durationMs: number })[];
+  readonly chain?: (ChainedCallResult & { readonly durationMs: number })[];
   /** With `chain`, and never sent: the result if only the first call had run. */
   readonly firstAlone?: () => HandlerResult;
 }

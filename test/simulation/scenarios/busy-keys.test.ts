@@ -125,15 +125,15 @@ function outlastRead(story: StepStory, onWaiting = () => {}) {
   story.pass(20);
   onWaiting();
   story.pass(500);
-  const retry = send(10_000);
-  return { first: story.value(first), retry };
+  const second = send(10_000);
+  return { first: story.value(first), second };
 }
 
 test("a call whose step goes on for another caller of its id is not told that nothing was done", () => {
   const story = slowStory(100);
   void story.start("");
-  const { first, retry } = outlastRead(story);
-  expect([story.value(retry), first]).toMatchObject(["1", { code: "timeout" }]);
+  const { first, second } = outlastRead(story);
+  expect([story.value(second), first]).toMatchObject(["1", { code: "timeout" }]);
 });
 
 test("a step that has outlasted its sender gives way to a due alarm without an unhandled rejection", () => {
@@ -143,6 +143,6 @@ test("a step that has outlasted its sender gives way to a due alarm without an u
   const { retry } = outlastRead(story, () =>
     story.put({ at: story.wallMs - 1_000 }, ALARM_ROWS + KEY),
   );
-  expect(story.value(retry)).toBe("2");
+  expect(story.value(second)).toBe("2");
   expect(story.game).toEqual({ moves: 2, rings: 1 });
 });

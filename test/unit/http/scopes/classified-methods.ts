@@ -51,7 +51,7 @@ const REMOVAL: OpenMethod = {
 };
 
 const BATCH = withoutNames(
-  "calls.method calls.request calls.timeoutMs calls.traceparent calls.tracestate",
+  "calls.method calls.request calls.timeoutMs calls.traceparent calls.tracestate calls.waitId",
 );
 /** Each of these is the request of a method that is classified itself. */
 const ITEMS = "add.id add.log add.prefix add.topic";

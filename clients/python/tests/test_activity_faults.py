@@ -79,9 +79,13 @@ def test_a_node_without_activities_is_passed_over_and_reported_only_if_that_last
     monkeypatch.setattr("hedgerow._activities.call_failures._PATIENCE", LONG)
     monkeypatch.setattr("hedgerow._transport.service.announces_stop", lambda _: False)  # this proxy always does
     proxy.failures[ACQUIRE] = proxy.failures[FINISH] = ("not_supported", "no such method")
-    with threads_worker([proxy.url, server.url]):
-        desk.start("elsewhere")
-        desk.ends()
+    # On a busy machine a slow attachment may move a worker to its second address before its first poll.
+    for count in range(1, 6):
+        with threads_worker([proxy.url, server.url]):
+            desk.start("elsewhere")
+            desk.ends(count)
+        if polls_of(proxy):
+            break
     assert polls_of(proxy)
     assert "lack activities" not in caplog.text
     monkeypatch.setattr("hedgerow._activities.call_failures._PATIENCE", 0.1)

@@ -140,7 +140,7 @@ test("a step that has outlasted its sender gives way to a due alarm without an u
   const story = slowStory(100);
   story.send("move");
   void story.start("", { timeoutMs: 95 }).catch(() => {}); // fails, so the next step reads the key again
-  const { retry } = outlastRead(story, () =>
+  const { second } = outlastRead(story, () =>
     story.put({ at: story.wallMs - 1_000 }, ALARM_ROWS + KEY),
   );
   expect(story.value(second)).toBe("2");

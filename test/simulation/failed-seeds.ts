@@ -6,6 +6,8 @@ export const FAILED_SEEDS = {
   activities: [],
   attach: [],
   bursts: [],
+  chainKills: [],
+  chains: [],
   cluster: [354869070, 354869098, 354869109],
   erasedActors: [],
   erasure: [318885411, 809110910],

@@ -34,6 +34,7 @@ test("four runs break no promise, and cover the faults, steps, alarms, direct wr
   expect(count("messages", ({ outcome }) => outcome === "replied")).toBeGreaterThan(400);
   for (const outcome of ["rejected", "not done", "unknown"])
     expect(count("messages", (message) => message.outcome === outcome)).toBeGreaterThan(30);
+  expect(total(({ chains }) => chains)).toBeGreaterThan(5);
   expect(count("runs", ({ message }) => message === undefined)).toBeGreaterThan(100);
   expect(count("ends", ({ alarm }) => alarm === "failed")).toBeGreaterThan(0);
   expect(

@@ -66,6 +66,7 @@ test("six runs break no promise, and cover the faults of workers, replies, alarm
   const messages = runs.flatMap(({ history }) => history.messages);
   const alarms = runs.flatMap(({ history }) => history.runs.filter(({ message }) => !message));
   expect(messages.filter(({ outcome }) => outcome === "replied").length).toBeGreaterThan(400);
+  expect(runs.reduce((sum, { chains }) => sum + chains, 0)).toBeGreaterThan(5);
   expect(alarms.length).toBeGreaterThan(100);
   expect(runs.some(({ besideAborted }) => besideAborted > 0)).toBe(true);
   const queued = runs.map((run) => run.queued);

@@ -18,7 +18,7 @@ type CommitArguments = Parameters<StoredKeys["commit"]>;
 type Commit = (...given: CommitArguments) => Promise<StoredKey | null>;
 
 /** Replaces each commit of a step. `broken` gets the real one. */
-function changeCommits(
+export function changeCommits(
   broken: (commit: Commit, ...given: CommitArguments) => ReturnType<Commit>,
 ): Disposable {
   const { commit } = StoredKeys.prototype;

@@ -6,6 +6,7 @@ import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { REJECTION_CODE, type StepRun, type StepVerb } from "../../kit/histories/step-history.ts";
 import { workMsOf } from "../attach/message-workload.ts";
+import { observeChains } from "../chains/observe-chains.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import type { Machine } from "../world/machine.ts";
 import type { Prng } from "../world/prng.ts";
@@ -52,6 +53,8 @@ interface Host {
 export class LoggingHandlers {
   /** "settling": handlers take no time, and an alarm sets no further one. */
   phase: "random" | "settling" = "random";
+  /** Number of deliveries in which a follower has run. */
+  chains = 0;
   readonly #runs: { readonly run: StepRun; readonly owner: SimulatedNode }[] = [];
   readonly #hanging = new Set<Host>();
   readonly #prng: Prng;
@@ -88,7 +91,8 @@ export class LoggingHandlers {
       onAlarm: (state: State, step: KeyStep<null>) =>
         this.#run(host(), state, step, this.#alarmVerb(step.key)),
     };
-    return stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
+    const runner = stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
+    return observeChains(runner, () => this.chains++);
   }
 
   #troubleOf({ id, trouble }: Order): Trouble | undefined {

@@ -28,6 +28,8 @@ export interface StateRun {
   readonly seed: number;
   readonly violations: readonly string[];
   readonly history: StepHistory;
+  /** Number of deliveries in which a follower has run. */
+  readonly chains: number;
   /** The number of faults of each kind. */
   readonly faults: ReadonlyMap<string, number>;
   /** Versions that watchers have got, that they have skipped, and that the leader has trimmed. */
@@ -73,7 +75,7 @@ export function runStateSeed(seed: number, faultsMs = FAULTS_MS): StateRun {
     ...services.errors.filter((error) => !error.includes(PLANNED_FAILURE)),
   ];
   return {
-    ...{ seed, violations, history },
+    ...{ seed, violations, history, chains: handlers.chains },
     faults: new Map(faults.flatMap((counts) => [...counts])),
     versions: { ...watchers.counts, trimmed: table.trimmed },
   };

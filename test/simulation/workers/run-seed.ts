@@ -52,6 +52,8 @@ export interface WorkerRun {
   readonly seed: number;
   readonly violations: readonly string[];
   readonly history: StepHistory;
+  /** Number of deliveries in which a follower has run. */
+  readonly chains: number;
   /** The number of faults of each kind. */
   readonly faults: ReadonlyMap<string, number>;
   /** Number of steps that began while their key's former step, which had had its signal, still ran. */
@@ -101,7 +103,7 @@ export function runWorkerSeed(seed: number, faultsMs = 20_000): WorkerRun {
   for (const worker of fleet.running) worker.crash();
   violations.push(...leftovers.checkWithoutWorkers(cluster));
   return {
-    ...{ seed, violations, history, traceHash: cluster.trace.hash },
+    ...{ seed, violations, history, chains: handlers.chains, traceHash: cluster.trace.hash },
     faults: new Map(faults.flatMap((counts) => [...counts])),
     besideAborted: fleet.overlaps.besideAborted,
     queued: countQueuedCalls(queue.calls, history),

@@ -7,11 +7,11 @@ const PADDING = "x".repeat(60_000);
 
 interface Counter {
   count: number;
-  padding?: string;
+  padding: string;
 }
 
 const definition = {
-  initial: { count: 0 } as Counter,
+  initial: { count: 0, padding: "" },
   methods: {
     add: method([], (counter: Counter) => ++counter.count),
     addLarge: method([], (counter: Counter) => {

@@ -79,7 +79,7 @@ export class DelayedCluster {
     const setup: Setup = {
       system,
       relayCommand: await buildRelay(repository),
-      driverCommand: await buildDriver(repository),
+      driverCommand: system === "hedgerow for workers" ? [] : await buildDriver(repository),
       program: release
         ? join(await buildRelease(release), "dist/hedgerow")
         : await (system === "etcd" ? buildEtcd : buildBinary)(repository),

@@ -6,6 +6,8 @@ import { parseJsonObject } from "../values/faithful-json.ts";
 /** The top-level field of a stored state that has its version, if that is above 1. */
 export const VERSION_FIELD = "__hedgerow_version";
 export const MAX_STATE_VERSION = 999_999_999;
+/** Matches the beginning of a state with a version, as the clients write it. */
+const FIRST_VERSION = /^\{"__hedgerow_version":([1-9]\d{0,8})[,}]/;
 
 /** A state without a valid version has version 1. */
 export function versionOfFields(state: Readonly<Record<string, unknown>> | null): number {
@@ -13,9 +15,11 @@ export function versionOfFields(state: Readonly<Record<string, unknown>> | null)
   return typeof version === "number" && Number.isInteger(version) && version > 1 ? version : 1;
 }
 
-/** The same for a stored text. A text search comes first, so most states need no parsing. */
+/** The same for a stored text. A state that a client has written needs no parsing, unless its values name the field. */
 export function versionOfState(state: string | null | undefined): number {
   if (state?.includes(VERSION_FIELD) !== true) return 1;
+  const first = FIRST_VERSION.exec(state);
+  if (first !== null && !state.includes(VERSION_FIELD, first[0].length)) return Number(first[1]);
   return versionOfFields(parseJsonObject(state));
 }
 

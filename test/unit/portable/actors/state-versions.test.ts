@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { actor, type KeyState, method, Rejected, textOf } from "../../../../src/index.ts";
+import { versionOfState } from "../../../../src/portable/actors/state-version.ts";
 import { failureOf } from "../../../kit/wait.ts";
 import { stepsOf } from "./actor-kit.ts";
 
@@ -100,4 +101,16 @@ test("an actor warns of each unknown field, up to 100", async () => {
   expect(warnings).toMatchObject([{ field: "revenue" }]);
   await send('{"method":"read"}', JSON.stringify({ takings: 1, ...Array(500).fill(0) }));
   expect(warnings).toHaveLength(100);
+});
+
+test.each([
+  ['{"__hedgerow_version":2}', 2],
+  ['{"__hedgerow_version":12,"a":1}', 12],
+  ['{"__hedgerow_version":2.5,"a":1}', 1],
+  ['{"__hedgerow_version":2,"__hedgerow_version":3}', 3],
+  ['{"__hedgerow_version":2,"a":{"__hedgerow_version":3}}', 2],
+  ['{"a":{"__hedgerow_version":3}}', 1],
+  ['{"a":1, "__hedgerow_version": 4}', 4],
+])("the stored text %s has version %d", (state, version) => {
+  expect(versionOfState(state)).toBe(version);
 });

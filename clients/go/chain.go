@@ -33,6 +33,9 @@ func runChain(ctx context.Context, delivery *pb.Delivery, isPure bool, runStep f
 		if ctx.Err() != nil {
 			return outgoingResult{DeliveryResult: failureResult(delivery.Number, interruptedStepError(ctx).Error())}
 		}
+		if reply, isReply := result.Result.(*pb.DeliveryResult_Reply); isReply {
+			reply.Reply = slices.Clone(reply.Reply) // the next call may reuse the handler's buffer
+		}
 		if now = time.Now(); first == nil {
 			first = result
 		}

@@ -17,6 +17,8 @@ type chainedCounter struct{ Count int }
 
 const chainedAlarm Alarm[chainedCounter] = "named"
 
+var reusedReply []byte
+
 // obey does what each word of the message says, and replies with the count.
 func obey(_ context.Context, state *chainedCounter, data []byte, step *Step) ([]byte, error) {
 	for word := range strings.FieldsSeq(string(data)) {
@@ -48,6 +50,9 @@ func obey(_ context.Context, state *chainedCounter, data []byte, step *Step) ([]
 			chainedAlarm.Cancel(step)
 		case "cancelActivity":
 			step.CancelActivity("00000000-0000-0000-0000-000000000000")
+		case "reuse":
+			reusedReply = fmt.Append(reusedReply[:0], state.Count)
+			return reusedReply, nil
 		case "alarms":
 			return fmt.Appendf(nil, "%d/%d", max(0, step.AlarmTime.Unix()), max(0, chainedAlarm.Time(step).Unix())), nil
 		case "own":
@@ -98,6 +103,7 @@ func TestChainRunsUntilARuleEndsIt(t *testing.T) {
 		{"a failed step leaves no trace", true, "add,add set fail,add reject,add panic,alarms,read", `1{"Count":1},failed,no,panic: failed,0/0,1`},
 		{"a call sees the alarms of earlier ones", true, "set,setNamed,alarms,cancel,alarms", `0{"Count":0},0,101/102,0,0/0`},
 		{"a call has its own attempt and trace, and the delivery's time", true, "sleep,own,own", "0,2/trace2/100,3/trace3/100"},
+		{"a handler may reuse the buffer of its reply", true, "add reuse,add reuse", `1,2{"Count":2}`},
 		{"a deletion ends a pure chain", true, "add,delete,read", `1{"Count":1},1`},
 		{"a due alarm ends a pure chain", true, "due,read", `0{"Count":0}`},
 		{"a due named alarm ends a pure chain", true, "dueNamed,read", `0{"Count":0}`},

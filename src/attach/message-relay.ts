@@ -1,7 +1,7 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
 import type { CallGate } from "../concurrency/call-gate.ts";
-import { HedgerowError, Rejected, rejectedError, type Rejection } from "../errors.ts";
+import { HedgerowError, Rejected, rejectedError } from "../errors.ts";
 import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { RelayError } from "../messaging/relay-error.ts";

@@ -4,12 +4,20 @@ import { HedgerowError } from "../errors.ts";
 const PERIODS = { kept: 16, min: 4 } as const;
 /** Share of its timeout within which a call must be expected to end. The rest allows for an error of the estimate. */
 const MAX_EXPECTED_SHARE = 0.75;
+/** Factor for the time of one period. Steps that time out are measured too short. */
+const PERIOD_MARGIN = 2;
 
 /** Measures how fast the queue of one key moves, so a call that cannot end in time is refused at once. */
 export class QueuePace {
   readonly #periods: { readonly ms: number; readonly calls: number }[] = [];
   /** 0 until there is an estimate. */
   #msPerCall = 0;
+  #msPerPeriod = 0;
+
+  /** Milliseconds that a call needs once it is first, with a margin; 0 until there is an estimate. */
+  get neededMs(): number {
+    return PERIOD_MARGIN * this.#msPerPeriod;
+  }
 
   /** Records that these many calls have ended in `ms` milliseconds. The longest period is left out, since it may be an outage. */
   record(ms: number, calls: number): void {
@@ -18,6 +26,7 @@ export class QueuePace {
     if (periods.length < PERIODS.min) return;
     const longest = periods.reduce((a, b) => (b.ms / b.calls > a.ms / a.calls ? b : a));
     const sumMs = periods.reduce((sum, each) => sum + each.ms, -longest.ms);
+    this.#msPerPeriod = sumMs / (periods.length - 1);
     this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
   }
 

@@ -315,14 +315,29 @@ export class KeyQueues {
     const { message, waiters } = queue;
     queue.awaitingSlot?.delete(queue);
     if (this.#queues.get(message.key) !== queue) return;
+    queue.pace?.record(this.clock.now() - queue.since, queue.calls);
+    this.#refuseLateCalls(queue);
     const next = waiters?.values().next().value;
     if (next === undefined) {
       this.#queues.delete(message.key);
       return;
     }
     waiters?.delete(next);
-    queue.pace?.record(this.clock.now() - queue.since, queue.calls);
     next.resolve(this.#beginTurn(next.message, waiters, next));
+  }
+
+  /** Refuses the first calls while they have too little time for a step, and others wait. Each would waste its turn. */
+  #refuseLateCalls({ message, waiters, pace }: KeyQueue): void {
+    if (waiters === null || pace === null) return;
+    for (const waiter of waiters) {
+      const leftMs = waiter.asCall?.remainingMs() ?? Infinity;
+      const { id } = waiter.message.callId ?? {};
+      const hasRecord = id !== undefined && id === message.callId?.id;
+      if (waiters.size === 1 || leftMs >= pace.neededMs || hasRecord) return;
+      const waitedMs = Math.round(this.clock.now() - waiter.since);
+      const why = explainDelay({ key: message.key, ahead: waiter.ahead, waitedMs });
+      waiter.fail(notStartedError("overloaded", why, Math.ceil(leftMs) + 1));
+    }
   }
 
   /** Describes the turn's wait for the database, if that has taken half of `timeoutMs`; else null. */

@@ -7701,10 +7701,15 @@ function notStartedError({ what, timeoutMs }) {
 // src/concurrency/queue-pace.ts
 var PERIODS = { kept: 16, min: 4 };
 var MAX_EXPECTED_SHARE = 0.75;
+var PERIOD_MARGIN = 2;
 
 class QueuePace {
   #periods = [];
   #msPerCall = 0;
+  #msPerPeriod = 0;
+  get neededMs() {
+    return PERIOD_MARGIN * this.#msPerPeriod;
+  }
   record(ms, calls) {
     const periods = this.#periods;
     if (periods.push({ ms, calls }) > PERIODS.kept)
@@ -7713,6 +7718,7 @@ class QueuePace {
       return;
     const longest = periods.reduce((a, b) => b.ms / b.calls > a.ms / a.calls ? b : a);
     const sumMs = periods.reduce((sum, each) => sum + each.ms, -longest.ms);
+    this.#msPerPeriod = sumMs / (periods.length - 1);
     this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
   }
   check(key, ahead, timeoutMs) {

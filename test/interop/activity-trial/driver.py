@@ -68,7 +68,7 @@ class AsyncWork:
         report(f"began {activity.id}")
         try:
             await asyncio.sleep(order.ms / 1000)
-            while not order.is_done():
+            while not order.is_done():  # noqa: ASYNC110 - another process ends the wait
                 await asyncio.sleep(0.5)
         finally:
             if activity.lost.is_set():

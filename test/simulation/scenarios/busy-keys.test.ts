@@ -55,8 +55,19 @@ test.each([2, 10])(
   },
 );
 
+test("calls that came before the key's pace was known waste no turn at the end of their timeouts", () => {
+  const story = slowStory(300);
+  const calls = [];
+  for (let i = 0; i < 200; i++) {
+    calls.push(story.start("move", { timeoutMs: TIMEOUT_MS }).catch(() => null));
+    story.pass(30);
+  }
+  const served = story.value(Promise.all(calls)).filter((reply) => reply !== null).length;
+  expect(story.handlers.seen.length - served).toBeLessThanOrEqual(1);
+});
+
 test("control: without the estimate, those calls wait until their timeouts", () => {
-  using _ = spyOn(QueuePace.prototype, "check").mockReturnValue();
+  using _ = spyOn(QueuePace.prototype, "record").mockReturnValue();
   const { failures } = offer(slowStory(50), 25);
   expect(failures.length).toBeGreaterThan(0);
   expect(failures.filter(({ ms }) => ms < 0.8 * TIMEOUT_MS)).toEqual([]);

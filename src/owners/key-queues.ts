@@ -3,6 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import type { HandlerGuard } from "../messaging/handler-runner.ts";
 import { Deadlines } from "../concurrency/deadlines.ts";
 import { QueuePace } from "../concurrency/queue-pace.ts";
+import { stepNameOf } from "../portable/actors/step-names.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -236,7 +237,12 @@ export class KeyQueues {
     const { message, waiters, pace } = this.#queueOf(key);
     const { size = 0 } = waiters ?? {};
     if (size === 0 || (callId !== undefined && callId.id === message.callId?.id)) return;
-    pace?.check(key, size + 1, timeoutMs);
+    if (pace?.fits(size + 1, timeoutMs) === false) {
+      // The pace of slow methods says nothing about the calls of other ones.
+      const { names } = pace;
+      const measured = [...(waiters ?? [])].filter((each) => names.has(methodOf(each.message)));
+      pace.check(key, measured.length + 1, timeoutMs);
+    }
     if (size < MAX_KEY_WAITING) return;
     const why = `${size} calls of ${JSON.stringify(key)} wait already: send fewer at once, or spread them over more keys`;
     throw notStartedError("overloaded", why, KEY_FULL_MS);
@@ -315,7 +321,7 @@ export class KeyQueues {
     const { message, waiters } = queue;
     queue.awaitingSlot?.delete(queue);
     if (this.#queues.get(message.key) !== queue) return;
-    queue.pace?.record(this.clock.now() - queue.since, queue.calls);
+    queue.pace?.record(this.clock.now() - queue.since, queue.calls, methodOf(message));
     this.#refuseLateCalls(queue);
     const next = waiters?.values().next().value;
     if (next === undefined) {
@@ -407,6 +413,13 @@ function* frontCalls(waiters: ReadonlySet<KeyWaiter>): Generator<JoinableCall> {
     if (asCall === undefined) return;
     yield asCall;
   }
+}
+
+const METHODS = new WeakMap<CalledMessage, string>();
+
+/** Empty for other work than a call of a method. */
+function methodOf(message: CalledMessage): string {
+  return METHODS.getOrInsertComputed(message, stepNameOf);
 }
 
 function prepend(waiters: Set<KeyWaiter>, first: KeyWaiter): void {

@@ -8028,9 +8028,9 @@ class QueuePace {
   get neededMs() {
     return PERIOD_MARGIN * this.#msPerPeriod;
   }
-  record(ms, calls) {
+  record(ms, calls, name = "") {
     const periods = this.#periods;
-    if (periods.push({ ms, calls }) > PERIODS.kept)
+    if (periods.push({ ms, calls, name }) > PERIODS.kept)
       periods.shift();
     if (periods.length < PERIODS.min)
       return;
@@ -8039,10 +8039,16 @@ class QueuePace {
     this.#msPerPeriod = sumMs / (periods.length - 1);
     this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
   }
+  get names() {
+    return new Set(this.#periods.map(({ name }) => name));
+  }
+  fits(ahead, timeoutMs) {
+    return (ahead + 1) * this.#msPerCall <= MAX_EXPECTED_SHARE * timeoutMs;
+  }
   check(key, ahead, timeoutMs) {
-    const expectedMs = (ahead + 1) * this.#msPerCall;
-    if (expectedMs <= MAX_EXPECTED_SHARE * timeoutMs)
+    if (this.fits(ahead, timeoutMs))
       return;
+    const expectedMs = (ahead + 1) * this.#msPerCall;
     const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
     const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
     const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };

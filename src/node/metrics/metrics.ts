@@ -254,7 +254,7 @@ export function edgeMetrics(
 export function batchMetrics(sizes: BatchSizes): Family[] {
   const samples = Object.entries(sizes).map(([kind, value]) => ({ labels: { kind }, value }));
   return metrics`
-    histogram hedgerow_batch_size ${samples} Calls in each batch from a client: reads, writes or claims (locks and permits).`;
+    histogram hedgerow_batch_size ${samples} Calls in each batch from a client: reads, writes (also actors' calls) or claims.`;
 }
 
 export function routeMetrics(route: NodeRoute | undefined): Family[] {

@@ -66,6 +66,16 @@ test("calls that came before the key's pace was known waste no turn at the end o
   expect(story.handlers.seen.length - served).toBeLessThanOrEqual(1);
 });
 
+test("fast calls behind a few slow ones of another method are not refused", () => {
+  const story = slowStory(1_000);
+  const slow = Array.from({ length: 7 }, () => story.start('{"method":"slow"}'));
+  story.pass(5_500);
+  const fast = Array.from({ length: 50 }, () => story.start('{"method":"fast"}'));
+  story.value(Promise.all(slow));
+  story.handlers.beforeMessage = () => {};
+  expect(story.value(Promise.all(fast))).toHaveLength(50);
+});
+
 test("control: without the estimate, those calls wait until their timeouts", () => {
   using _ = spyOn(QueuePace.prototype, "record").mockReturnValue();
   const { failures } = offer(slowStory(50), 25);

@@ -58,7 +58,7 @@ func runChain(ctx context.Context, delivery *pb.Delivery, isPure bool, runStep f
 }
 
 func chainedResultOf(result *pb.DeliveryResult, duration time.Duration) *pb.ChainedResult {
-	step := &pb.ChainedResult{Rejection: result.Rejection, Change: result.Change, DurationMs: float32(duration) / float32(time.Millisecond)}
+	step := &pb.ChainedResult{Rejection: result.Rejection, Change: result.Change, DurationMs: float64(duration) / float64(time.Millisecond)}
 	if result.ChangeWithActivities != nil {
 		step.Change = result.ChangeWithActivities
 	}

@@ -1,6 +1,5 @@
 import type { LostWorkerCheck } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
-import type { HandlerGuard } from "../messaging/handler-runner.ts";
 import { Deadlines } from "../concurrency/deadlines.ts";
 import { QueuePace } from "../concurrency/queue-pace.ts";
 import { stepNameOf } from "../portable/actors/step-names.ts";
@@ -8,6 +7,7 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { ALARM_ID, alarmDepthOf, type CalledMessage, cycleOf } from "./callers.ts";
+import type { KeyTurn, TurnStage, TurnWork } from "./key-turn.ts";
 import { type ChainableCall, KeyWaiter, MAX_WAIT_SHARE, type WaiterHost } from "./key-waiter.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 import {
@@ -34,48 +34,12 @@ const KEY_FULL_MS = 250;
 const MAX_BEHIND_ALARMS = 256;
 const NO_CALLS: readonly JoinableCall[] = [];
 
-/** The work of a turn. Only the steps of a key with a state wait for memory or the database, and only alarms and queued calls for a slot. */
-export type TurnStage = "handler" | "read" | "commit" | "slot" | "memory";
-
-/** What a turn does for an actor, as operators see it. */
-export interface TurnWork {
-  /** The message; null for an alarm, and undefined while it is unread. */
-  readonly data?: Uint8Array | string | null;
-  readonly alarmName?: string;
-  readonly isQueued?: boolean;
-  /** Present for an activity's `done` or `failed`. */
-  readonly endedActivity?: { readonly name: string };
-  /** The id of a queued call, or of that activity. */
-  readonly id?: string;
-}
-
 /** A key whose turn a message, an alarm or a queued call has. */
 export interface BusyKey extends Readonly<Pick<KeyQueue, "since" | "stage" | "stageSince">> {
   readonly key: string;
   readonly work: TurnWork;
   readonly waitingCalls: number;
   readonly longestWaitMs: number;
-}
-
-/** A message's exclusive right to its key's handler. While the handler is stuck, the key's other messages fail. */
-export interface KeyTurn extends HandlerGuard {
-  readonly enterStage: (stage: TurnStage) => void;
-  /** Lists a turn without a message in `busyKeys`. */
-  readonly setWork: (work: TurnWork) => void;
-  /** See `StepRequest.setLostWorkerCheck`. Each call replaces the previous check. */
-  readonly setLostWorkerCheck: (check: LostWorkerCheck) => void;
-  /** The calls of an actor at the front of the queue, up to the first other waiter. */
-  readonly waitingCalls: () => Iterable<JoinableCall>;
-  /** Whether a call with this id waits for the turn. */
-  readonly hasWaitingId: (id: string) => boolean;
-  /** Number of messages that wait for this turn's end. */
-  readonly waitingMessages: () => number;
-  /** The most handlers that led to one of these messages. */
-  readonly waitingDepth: () => number;
-  /** The most alarm handlers that led to one of these messages. */
-  readonly waitingAlarmDepth: () => number;
-  /** Returns the message's timeout with its cause. `timeoutMs` was left when the turn began. `goesOn`: see `AwaitedId`. */
-  explainTimeout(timeout: HedgerowError, timeoutMs: number, goesOn?: boolean): HedgerowError;
 }
 
 /** A key whose handler is busy with a message. */
@@ -233,7 +197,7 @@ export class KeyQueues {
   }
 
   /** Throws `overloaded` for a call that cannot end in time. A retry of the running call only waits for its record. */
-  #checkPace(key: string, { call: { callId } }: ChainableCall, timeoutMs: number): void {
+  #checkPace(key: string, { call: { callId, data } }: ChainableCall, timeoutMs: number): void {
     const { message, waiters, pace } = this.#queueOf(key);
     const { size = 0 } = waiters ?? {};
     if (size === 0 || (callId !== undefined && callId.id === message.callId?.id)) return;
@@ -241,7 +205,8 @@ export class KeyQueues {
       // The pace of slow methods says nothing about the calls of other ones.
       const { names } = pace;
       const measured = [...(waiters ?? [])].filter((each) => names.has(methodOf(each.message)));
-      pace.check(key, measured.length + 1, timeoutMs);
+      const own = names.has(stepNameOf({ data })) ? 1 : 0;
+      pace.check(key, measured.length + own, timeoutMs);
     }
     if (size < MAX_KEY_WAITING) return;
     const why = `${size} calls of ${JSON.stringify(key)} wait already: send fewer at once, or spread them over more keys`;
@@ -340,6 +305,7 @@ export class KeyQueues {
       const { id } = waiter.message.callId ?? {};
       const hasRecord = id !== undefined && id === message.callId?.id;
       if (waiters.size === 1 || leftMs >= pace.neededMs || hasRecord) return;
+      if (!pace.names.has(methodOf(waiter.message))) return;
       const waitedMs = Math.round(this.clock.now() - waiter.since);
       const why = explainDelay({ key: message.key, ahead: waiter.ahead, waitedMs });
       waiter.fail(notStartedError("overloaded", why, Math.ceil(leftMs) + 1));

@@ -2,7 +2,7 @@ import type { Expiring } from "../concurrency/deadlines.ts";
 import type { HedgerowError } from "../errors.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { CalledMessage } from "./callers.ts";
-import type { KeyTurn } from "./key-queues.ts";
+import type { KeyTurn } from "./key-turn.ts";
 import { notDoneError } from "./turn-errors.ts";
 import type { JoinableCall } from "./waiting-calls.ts";
 

@@ -4,7 +4,7 @@ import { MAX_VALUE_BYTES } from "../limits.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { SMALL_VALUE_BYTES } from "../store/small-values.ts";
 import type { ActorMemory } from "./actor-memory.ts";
-import type { KeyTurn } from "./key-queues.ts";
+import type { KeyTurn } from "./key-turn.ts";
 import { keyMovedError } from "./step-errors.ts";
 import { shortOfMemoryError } from "./turn-errors.ts";
 

@@ -52,6 +52,8 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "hedge-peers/protocol.ts": "hedge-peers.test.ts",
   "http/access/access.ts": "client-access.test.ts",
   "socket-io/message-lines.ts": "socket-io.test.ts",
+  "portable/actors/state-version.ts":
+    "reads a version with one pattern, or else as any state is read",
   "portable/actors/step-names.ts": "reads the method of a message, only to name its step",
   "http/access/scope.ts": "matches an entry of the operator's token file with one pattern",
   "http/body.ts": "client-api.test.ts",

@@ -16248,7 +16248,7 @@ type ChainedResult struct {
 	// With `reply`, also if it has activities. Omit its `state` if a later result has one.
 	Change *StepChange `protobuf:"bytes,4,opt,name=change,proto3" json:"change,omitempty"`
 	// The time of its handler.
-	DurationMs    float32 `protobuf:"fixed32,5,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	DurationMs    float64 `protobuf:"fixed64,5,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16322,7 +16322,7 @@ func (x *ChainedResult) GetChange() *StepChange {
 	return nil
 }
 
-func (x *ChainedResult) GetDurationMs() float32 {
+func (x *ChainedResult) GetDurationMs() float64 {
 	if x != nil {
 		return x.DurationMs
 	}
@@ -20202,7 +20202,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\afailure\x18\x02 \x01(\tH\x00R\afailure\x124\n" +
 	"\trejection\x18\x03 \x01(\v2\x16.hedgerow.v1.RejectionR\trejection\x12/\n" +
 	"\x06change\x18\x04 \x01(\v2\x17.hedgerow.v1.StepChangeR\x06change\x12\x1f\n" +
-	"\vduration_ms\x18\x05 \x01(\x02R\n" +
+	"\vduration_ms\x18\x05 \x01(\x01R\n" +
 	"durationMsB\b\n" +
 	"\x06result\"\xc7\x01\n" +
 	"\x0fDeliveredStream\x12\x0e\n" +

@@ -9869,7 +9869,7 @@ type ChainedResult = Message<"hedgerow.v1.ChainedResult"> & {
     /**
      * The time of its handler.
      *
-     * @generated from field: float duration_ms = 5;
+     * @generated from field: double duration_ms = 5;
      */
     durationMs: number;
 };

@@ -16,7 +16,8 @@ import {
   type RunningStep,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { by, type Family, metrics } from "../../observe/families.ts";
-import type { BusyKey, TurnStage } from "../../owners/key-queues.ts";
+import type { BusyKey } from "../../owners/key-queues.ts";
+import type { TurnStage } from "../../owners/key-turn.ts";
 import type { Owners } from "../../owners/owners.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { HandlerCalls, OpenHandlerCall } from "../steps/handler-calls.ts";

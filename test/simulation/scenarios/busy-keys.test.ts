@@ -76,6 +76,18 @@ test("fast calls behind a few slow ones of another method are not refused", () =
   expect(story.value(Promise.all(fast))).toHaveLength(50);
 });
 
+test("fast calls whose turn comes shortly before their timeouts are not judged by a slow method's pace", () => {
+  const story = slowStory(400);
+  const slow = Array.from({ length: 7 }, () => story.start('{"method":"slow"}'));
+  story.pass(100);
+  const fast = Array.from({ length: 5 }, () =>
+    story.start('{"method":"fast"}', { timeoutMs: 3_400 }),
+  );
+  story.until("the last slow call begins", 5_000, () => story.handlers.seen.length === 7);
+  story.handlers.beforeMessage = () => {};
+  expect(story.value(Promise.all([...slow, ...fast]))).toHaveLength(12);
+});
+
 test("control: without the estimate, those calls wait until their timeouts", () => {
   using _ = spyOn(QueuePace.prototype, "record").mockReturnValue();
   const { failures } = offer(slowStory(50), 25);

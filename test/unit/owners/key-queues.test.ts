@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { ALARM_ID, type CalledMessage } from "../../../src/owners/callers.ts";
-import { KeyQueues, type KeyTurn } from "../../../src/owners/key-queues.ts";
+import { KeyQueues } from "../../../src/owners/key-queues.ts";
+import type { KeyTurn } from "../../../src/owners/key-turn.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 

@@ -12,7 +12,7 @@ import { BINARY } from "../processes.ts";
 import { POSTGRES } from "../stores.ts";
 
 const SERVICE = join(import.meta.dir, "activities-service.mjs");
-const FLAGS = ["--workers", "--shards", "7", "--state-prefix", "chats/", ...SHORT_LEASE];
+const FLAGS = ["--workers", "--shards", "31", "--state-prefix", "chats/", ...SHORT_LEASE];
 const PHASES = ["ending", "retrying", "running", "waiting"];
 /** An input of this length has a row of its own. */
 const LENGTH = 2_000;

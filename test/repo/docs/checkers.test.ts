@@ -29,10 +29,13 @@ function programsIn(language: string, ending: string, edit = (source: string) =>
   );
 }
 
-/** The auction's module, under the name by which other programs import it. */
-function auctionIn(language: string, ending: string): Programs {
-  const block = BLOCKS.find((each) => each.name === "auction" && each.language === language);
-  return { [`auction${ending}`]: block?.source ?? "" };
+/** A module of the guide to actors, under the name by which other programs import it. */
+function moduleIn(name: string, language: string, ending: string): Programs {
+  const block = BLOCKS.find(
+    (each) =>
+      each.page === "docs/guide/actors.md" && each.name === name && each.language === language,
+  );
+  return { [name + ending]: block?.source ?? "" };
 }
 
 const scriptOf = (html: string): string => html.replace(/^.*<script.*?>|<\/script>.*$/gs, "");
@@ -43,7 +46,7 @@ test(
     const problems = await tscProblems({
       ...programsIn("ts", ".ts"),
       ...programsIn("js", ".mjs"),
-      ...auctionIn("js", ".mjs"),
+      ...moduleIn("auction", "js", ".mjs"),
       ...programsIn("html", ".js", scriptOf),
       // Bun's test runner has Vitest's calls.
       "vitest.d.ts": 'declare module "vitest" { export * from "bun:test"; }',
@@ -66,7 +69,8 @@ test(
   async () => {
     const problems = await mypyProblems({
       ...programsIn("python", ".py"),
-      ...auctionIn("python", ".py"),
+      ...moduleIn("auction", "python", ".py"),
+      ...moduleIn("orders", "python", ".py"),
       "control_1.py": 'import hedgerow\ndef read(key):\n  hedgerow.connect("").get(key).value\n',
       "control_2.py": "def one() -> None: ...\ndef other(key): ...\n",
     });

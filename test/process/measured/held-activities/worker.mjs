@@ -18,6 +18,7 @@ function hold({ id, attempt, signal }) {
   const { promise, resolve, reject } = Promise.withResolvers();
   running.add(resolve);
   signal.addEventListener("abort", () => {
+    if (!running.has(resolve)) return; // the signal also aborts when a handler has ended
     report.signals[id] = now();
     reject(signal.reason);
   });

@@ -1,8 +1,7 @@
 // Real proxies in front of real nodes, configured as in docs/reference/protocol.md. The configurations of nginx and HAProxy
 // are read from that page. This file imports nothing from src.
-import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
-import { connect } from "node:net";
+import { connect, type NetConnectOpts } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -298,7 +297,7 @@ export class RealProxy implements AsyncDisposable {
 
   async #command(line: string): Promise<string> {
     const path = join(this.folder, "admin.sock");
-    await until("HAProxy has opened its socket for commands", () => existsSync(path));
+    await until("HAProxy takes commands", () => isListening({ path })); // the file comes earlier
     const socket = connect(path);
     socket.write(`${line}\n`);
     return (await text(socket)).trim();
@@ -332,7 +331,9 @@ export class RealProxy implements AsyncDisposable {
     const said = new Response(child.stderr).text();
     await until(`${words[0]} listens`, async () => {
       if (child.exitCode !== null) throw new Error(`${words[0]} ended: ${await said}`);
-      return (await isListening(this.ports.http)) && (await isListening(this.ports.grpc));
+      const { http, grpc } = this.ports;
+      const host = "127.0.0.1";
+      return (await isListening({ host, port: http })) && (await isListening({ host, port: grpc }));
     });
   }
 
@@ -347,9 +348,9 @@ export class RealProxy implements AsyncDisposable {
   }
 }
 
-function isListening(port: number): Promise<boolean> {
+function isListening(address: NetConnectOpts): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1", () => {
+    const socket = connect(address, () => {
       socket.destroy();
       resolve(true);
     });

@@ -1,4 +1,4 @@
-// The Django app on the oldest supported Django. ../frameworks/django.test.ts has the servers, the newest Django and the loads.
+// The Django app on the newest Django. ../frameworks/django.test.ts has the servers, the oldest Django and the loads.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";

@@ -1,4 +1,4 @@
-// A copy of examples/django with a database of its own, in which tests run the commands of docs/guide/django.md.
+// A Django project with a database of its own, in which tests run the commands of docs/guide/django.md.
 import { expect } from "bun:test";
 import { appendFile, cp, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -14,6 +14,25 @@ import { killGroup } from "../test-program.ts";
 
 export const PAGE = "docs/guide/django.md";
 const WAIT_MS = 120_000;
+const EXAMPLE = join(ROOT, "examples/django");
+/** The files of the example that the project in ./holds needs too. */
+const SHARED_FILES = [
+  "manage.py",
+  "mysite/__init__.py",
+  "mysite/asgi.py",
+  "mysite/wsgi.py",
+  "shop/__init__.py",
+  "shop/live.py",
+];
+
+/** The guide's example needs Django's tasks. "holds" is a shop with the actor `Hold`, which also runs on Django 5.2. */
+export type Project = "example" | "holds";
+
+async function copyProject(project: Project, folder: string): Promise<void> {
+  if (project === "example") return await cp(EXAMPLE, folder, { recursive: true });
+  await cp(join(import.meta.dir, "holds"), folder, { recursive: true });
+  for (const path of SHARED_FILES) await cp(join(EXAMPLE, path), join(folder, path));
+}
 
 export const outputOf = ({ stdout, stderr }: Process): string => stdout + stderr;
 
@@ -74,14 +93,18 @@ export class Shop {
   /** The shop's role owns its database, and is no superuser. `hasDaphne` needs that package. */
   static async create(
     python: string,
-    { hasDaphne = false, postgres = null as PostgresServer | null } = {},
+    {
+      project = "holds" as Project,
+      hasDaphne = false,
+      postgres = null as PostgresServer | null,
+    } = {},
   ): Promise<Shop> {
     const server = postgres ?? (await sharedPostgres());
     const name = `shop_${crypto.randomUUID().slice(0, 8)}`;
     await server.sql(`CREATE ROLE ${name} LOGIN CREATEDB`);
     await server.sql(`CREATE DATABASE ${name} OWNER ${name}`);
     const shop = new Shop(await temporaryFolder(), python, server, name);
-    await cp(join(ROOT, "examples/django"), shop.folder, { recursive: true });
+    await copyProject(project, shop.folder);
     const command = `#!/bin/sh\nexec ${PROGRAM.map((word) => `'${word}'`).join(" ")} "$@"\n`;
     await writeFile(join(shop.folder, "hedgerow-command"), command, { mode: 0o755 });
     if (!hasDaphne) await shop.edit("mysite/settings.py", '"daphne",', "");

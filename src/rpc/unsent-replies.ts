@@ -283,7 +283,7 @@ export class ReplyReservation {
 
   /** A reservation for another reply in the same response. */
   createSibling(): ReplyReservation {
-    return new ReplyReservation(this.all, this.connectionOf, this.onCut);
+    return new ReplyReservation(this.all, () => this.connection, this.onCut);
   }
 
   /** Reserves memory for a reply before the call starts. Throws `overloaded` if that takes longer than `timeoutMs`. */

@@ -11,7 +11,8 @@ import {
   WorkerService,
 } from "../../gen/hedgerow/v1/workers_pb.ts";
 import { isUnknownMethod } from "../../rpc/errors.ts";
-import { decodeFast, encodeFast } from "../../rpc/plain-codec.ts";
+import { decodeAndKeep } from "../../rpc/kept-encoding.ts";
+import { encodeFast } from "../../rpc/plain-codec.ts";
 import type { Peers, Received, StreamKind } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { WorkerDirectory } from "./worker-directory.ts";
@@ -143,6 +144,6 @@ async function* decodeResponses(messages: Received): AsyncGenerator<OutboxRespon
     if (message[0] === 1) continue;
     const bytes = parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
     parts = [];
-    yield decodeFast(wire.WatchAttachmentResponseSchema, bytes);
+    yield decodeAndKeep(wire.WatchAttachmentResponseSchema, bytes);
   }
 }

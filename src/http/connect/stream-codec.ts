@@ -4,8 +4,9 @@ import {
   type MessageInitShape,
   toJsonString,
 } from "@bufbuild/protobuf";
-import { decode, decodeJson, encode, messageFrom } from "../../rpc/codec.ts";
+import { decode, decodeJson, messageFrom } from "../../rpc/codec.ts";
 import { HEADER_BYTES, writeHeader } from "../../rpc/envelopes.ts";
+import { encodeKept } from "../../rpc/kept-encoding.ts";
 import type { MessageReader, MessageWires, MessageWriter } from "../../rpc/message-wire.ts";
 import type { ReplyReservation } from "../../rpc/unsent-replies.ts";
 import { type Format, replyTooLargeError } from "../../rpc/server.ts";
@@ -107,6 +108,6 @@ export class StreamCodec {
     const { output } = this.method;
     return this.format === "json"
       ? utf8.encode(toJsonString(output, messageFrom(output, given)))
-      : encode(output, given);
+      : encodeKept(output, given);
   }
 }

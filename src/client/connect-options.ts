@@ -4,7 +4,6 @@ import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { hasSignals } from "../runtime/signals.ts";
 import { isBytes, isObject, kindOf } from "../runtime/value-kinds.ts";
-import type { OpenResultShortcut } from "./attach/attachment-calls.ts";
 import type { Fetch, HttpClient } from "./transport/http-client.ts";
 import type { ClientOptions } from "./client-options.ts";
 
@@ -63,8 +62,6 @@ export interface Platform {
   processZone(runtimeZone: string, isZone: (name: string) => boolean): string | null;
   /** Returns null to use `fetch`. */
   openHttp(clock: Clock, tls: ConnectTls | undefined): OpenHttp | null;
-  /** Absent without plain sockets. */
-  readonly openResultShortcut?: OpenResultShortcut;
 }
 
 /** The fix in an error, and the test for a valid value. */

@@ -3,7 +3,6 @@ import { hostname } from "node:os";
 import { processZone } from "../runtime/process-zone.ts";
 import type { attach as attachByFetch } from "./attach.ts";
 import { AttachedCluster } from "./attach/attached-cluster.ts";
-import { openResultShortcut } from "./attach/result-shortcut.ts";
 import type { connect as connectByFetch } from "./connect.ts";
 import { connectOptionsOf, type Platform } from "./connect-options.ts";
 import { NodeHttp } from "./transport/node-http.ts";
@@ -15,7 +14,6 @@ const NODE: Platform = {
   worker: `${hostname()}/${process.pid}`,
   processZone,
   openHttp: (clock, tls) => new NodeHttp(clock, tls),
-  openResultShortcut,
 };
 
 export const connect: typeof connectByFetch = (addresses, options) =>

@@ -35,7 +35,6 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/keys/txn.ts": "command-line.test.ts",
   "cli/output.ts": "cli-replies.test.ts",
   "cli/transfer/": "import-files.test.ts",
-  "client/attach/result-shortcut.ts": CHECKED_ADDRESS,
   "client/claims/claim-renewals.ts": "renewal-responses.test.ts",
   "client/client-options.ts": CHECKED_ADDRESS,
   "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",

@@ -10,11 +10,7 @@ import { until } from "../kit/wait.ts";
 import type { Cluster } from "../process/processes.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
-import {
-  CounterService,
-  startCounterNodes,
-  withoutShortcut,
-} from "./counter-service/counter-service.ts";
+import { CounterService, startCounterNodes } from "./counter-service/counter-service.ts";
 import { COUNTER_DRIVERS } from "./counter-service/drivers.ts";
 import { MANUAL_NODE_FLAGS } from "./manual-proxies.ts";
 import { type Backends, RealProxy } from "./proxy-kit.ts";
@@ -54,7 +50,7 @@ async function startProxy(
 /** Starts a service in each language, whose indexes begin with `first`. */
 async function startServices(url: string, first = 0, languages = LANGUAGES) {
   const services = languages.map(
-    (name, i) => new CounterService(name, commandOf(name), first + i, [withoutShortcut(url)]),
+    (name, i) => new CounterService(name, commandOf(name), first + i, [url]),
   );
   await Promise.all(services.map((service) => service.attached()));
   return services;
@@ -177,7 +173,7 @@ POSTGRES.describe("behind the manual's proxies", () => {
       const { nodes } = await startNodes(1);
       const inRow = async (outer: string[], inner: string[]) =>
         (await startProxy("nginx", [await startProxy("nginx", nodes, inner)], outer)).url;
-      const plain = withoutShortcut(await inRow(UNBUFFERED, UNBUFFERED));
+      const plain = await inRow(UNBUFFERED, UNBUFFERED);
       const refused = LANGUAGES.map(
         (name, i) => new CounterService(name, commandOf(name), i, [plain], 8),
       );

@@ -7,11 +7,7 @@ import { until } from "../kit/wait.ts";
 import type { Node } from "../process/processes.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
-import {
-  CounterService,
-  startCounterNodes,
-  withoutShortcut,
-} from "./counter-service/counter-service.ts";
+import { CounterService, startCounterNodes } from "./counter-service/counter-service.ts";
 import { COUNTER_DRIVERS } from "./counter-service/drivers.ts";
 
 const TIMEOUT_MS = 600_000;
@@ -49,15 +45,15 @@ async function untilAllServe(services: readonly CounterService[], { url }: Node)
 }
 
 POSTGRES.describe("a process with several addresses", () => {
-  test.each(LONG ? ["loopback", "other machines"] : ["other machines"])(
-    "on %s goes on as a worker while any one of its nodes is paused, killed or stopped",
-    async (where) => {
+  test(
+    "goes on as a worker while any one of its nodes is paused, killed or stopped",
+    async () => {
       const cluster = await startCounterNodes(3, "3s", ["--workers"]);
       const urls = cluster.nodes.map(({ url }) => url);
-      const services = servicesAt(where === "loopback" ? urls : urls.map(withoutShortcut));
+      const services = servicesAt(urls);
       await Promise.all(services.map((service) => service.attached()));
       await untilAllServe(services, cluster.nodes[0] as Node);
-      for (const [signal, index] of where === "loopback" ? FAULTS.slice(0, 4) : FAULTS) {
+      for (const [signal, index] of FAULTS) {
         const node = cluster.nodes[index] as Node;
         const began = performance.now();
         node.signal(signal);
@@ -84,7 +80,7 @@ POSTGRES.describe("a process with several addresses", () => {
       const [sidecar, node] = [...sidecars.nodes, ...shared.nodes] as [Node, Node];
       using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
       const useless = [silent.port, freePort()].map((port) => `http://127.0.0.1:${port}`);
-      const refused = servicesAt([sidecar.url, withoutShortcut(sidecar.url)]);
+      const refused = servicesAt([sidecar.url, sidecar.url.replace("127.0.0.1", "localhost")]);
       const workers = servicesAt([...useless, sidecar.url, node.url]);
       await Promise.all(workers.map((worker) => worker.attached()));
       for (const service of refused)

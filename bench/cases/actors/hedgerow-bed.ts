@@ -43,7 +43,7 @@ async function buildCommands(
   };
 }
 
-/** Clients have shortcuts for loopback, which shared nodes do not get. This address reaches the same port without them. */
+/** Clients of 0.11.0 have shortcuts for loopback, which shared nodes do not get. This address reaches the same port without them. */
 const asRemote = (url: string): string => url.replace("127.0.0.1", "0.0.0.0");
 
 /** Nodes on their own PostgreSQL, with their services. The callers use the nodes in turn. */

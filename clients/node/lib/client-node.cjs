@@ -368,7 +368,7 @@ __export(exports_node, {
   WriteStreamResponseSchema: () => WriteStreamResponseSchema,
   actor: () => actor,
   attach: () => attach2,
-  connect: () => connect4,
+  connect: () => connect3,
   createClient: () => createClient,
   file_hedgerow_v1_hedgerow: () => file_hedgerow_v1_hedgerow,
   jsonOf: () => jsonOf,
@@ -3346,375 +3346,6 @@ function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
   return { prefix, limit: limit ?? 0, pageToken };
 }
 
-// src/runtime/hosts.ts
-function isIpv4(host) {
-  return /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
-}
-var LOCALHOST = /^([\w-]+\.)*localhost$/i;
-function isLoopback(host) {
-  if (host === "::1" || LOCALHOST.test(host))
-    return true;
-  return isIpv4(host) && host.startsWith("127.");
-}
-function isLoopbackUrl(url) {
-  return isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ""));
-}
-
-// src/observe/format.ts
-function withFields2(message, fields) {
-  const head = oneLine(message);
-  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
-  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
-}
-var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
-function quoted(text) {
-  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
-}
-function oneLine(text) {
-  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
-}
-var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
-function hasControl(text) {
-  return text.search(CONTROL) !== -1;
-}
-function escapeCharacter(character) {
-  if (character === `
-`)
-    return "\\n";
-  if (character === "\t")
-    return "\\t";
-  if (character === "\r")
-    return "\\r";
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-}
-var stderrLogger = {
-  debug() {},
-  info() {},
-  warn: (message, fields = {}) => printLine("warn", message, fields),
-  error: (message, fields = {}) => printLine("error", message, fields)
-};
-function printLine(level, message, fields) {
-  try {
-    console[level](`hedgerow: ${withFields2(message, fields)}`);
-  } catch {}
-}
-
-// src/runtime/real-time.ts
-var MAX_DATE_SHIFT_MS = 500;
-var IS_BUN = "Bun" in globalThis;
-var timersModule = builtinModule("node:timers") ?? globalThis;
-var stopwatch = (IS_BUN ? null : builtinModule("node:perf_hooks")?.performance) ?? performance;
-var readStopwatch = stopwatch.now.bind(stopwatch);
-var readDate = Date.now;
-var realTimers = null;
-var readFreshDate = null;
-function builtinModule(name) {
-  try {
-    return globalThis.process?.getBuiltinModule?.(name);
-  } catch {
-    return;
-  }
-}
-function isFake(timer) {
-  return timer !== undefined && (("clock" in timer) || timer.name.startsWith("bound "));
-}
-function timers() {
-  if (realTimers !== null)
-    return realTimers;
-  const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timersModule;
-  const current = { setTimeout, clearTimeout, setImmediate, clearImmediate };
-  if (!isFake(setTimeout) && !isFake(setImmediate))
-    realTimers = current;
-  return current;
-}
-timers();
-function hasFakeStopwatch() {
-  return IS_BUN && "clock" in globalThis.setTimeout;
-}
-function wallMs() {
-  if (readFreshDate !== null)
-    return readFreshDate();
-  const ms = readDate();
-  const shiftMs = Math.abs(ms - stopwatch.timeOrigin - readStopwatch());
-  if (shiftMs <= MAX_DATE_SHIFT_MS && !hasFakeStopwatch())
-    return ms;
-  readFreshDate = builtinModule("node:vm")?.runInNewContext("() => Date.now()") ?? readDate;
-  return readFreshDate();
-}
-function bunClock() {
-  let nowMs = 0;
-  let lastWallMs = null;
-  let lastAwakeMs = null;
-  return () => {
-    const wall = wallMs();
-    const awake = hasFakeStopwatch() ? null : readStopwatch();
-    if (awake !== null && lastAwakeMs !== null)
-      nowMs += awake - lastAwakeMs;
-    else
-      nowMs += Math.max(0, wall - (lastWallMs ?? wall));
-    lastWallMs = wall;
-    lastAwakeMs = awake;
-    return nowMs;
-  };
-}
-function afterAtomicWait(ms, run) {
-  const cell = new Int32Array(new SharedArrayBuffer(4));
-  let isCanceled = false;
-  Promise.resolve(Atomics.waitAsync(cell, 0, 0, Math.max(1, ms)).value).then(() => {
-    if (!isCanceled)
-      run();
-  });
-  return () => {
-    isCanceled = true;
-    Atomics.notify(cell, 0);
-  };
-}
-var realTime = {
-  now: IS_BUN ? bunClock() : readStopwatch,
-  wallMs,
-  after(ms, run, kind) {
-    const { setTimeout, clearTimeout } = timers();
-    if (IS_BUN && "clock" in setTimeout)
-      return afterAtomicWait(ms, run);
-    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
-    if (kind === "background")
-      timer.unref?.();
-    return () => clearTimeout(timer);
-  },
-  afterIo: timersModule.setImmediate === undefined ? null : (run) => {
-    const { setImmediate, clearImmediate } = timers();
-    const immediate = setImmediate(run);
-    return () => clearImmediate(immediate);
-  }
-};
-
-// src/runtime/web.ts
-var clock = {
-  now: () => realTime.now(),
-  wallMicros: () => realTime.wallMs() * 1000,
-  schedule: (ms, run, kind) => ({ cancel: realTime.after(ms, run, kind) }),
-  bootId: ""
-};
-var afterTick = realTime.afterIo ?? ((run) => Promise.resolve().then(run));
-function webRandom() {
-  const pool = new Uint8Array(4096);
-  let used = pool.length;
-  const nextByte = () => {
-    if (used === pool.length) {
-      crypto.getRandomValues(pool);
-      used = 0;
-    }
-    return pool[used++];
-  };
-  let lastWallMs = -1;
-  let sequence = 0;
-  const id = () => {
-    const wallMs = Date.now();
-    if (wallMs === lastWallMs)
-      sequence++;
-    else
-      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
-    lastWallMs = wallMs;
-    return ulid(wallMs, sequence, nextByte);
-  };
-  return { next: Math.random, id };
-}
-function webRuntime() {
-  return { clock, random: webRandom() };
-}
-var SUSPEND_MS = 1000;
-function leaseRuntime() {
-  let suspendedMs = 0;
-  let lastLead = realTime.wallMs() - clock.now();
-  const now = () => {
-    const awake = clock.now();
-    const lead = realTime.wallMs() - awake;
-    const jumpMs = lead - lastLead - (clock.now() - awake);
-    if (jumpMs > SUSPEND_MS)
-      suspendedMs += jumpMs;
-    lastLead = lead;
-    return awake + suspendedMs;
-  };
-  return { clock: { ...clock, now }, random: webRandom() };
-}
-function jumpDetector(leaseClock) {
-  const leadMs = () => leaseClock.now() - clock.now();
-  const firstLeadMs = leadMs();
-  return () => leadMs() - firstLeadMs > SUSPEND_MS;
-}
-function bunSkipsCertificateChecks() {
-  return "Bun" in globalThis && process.env.NODE_TLS_REJECT_UNAUTHORIZED === "0";
-}
-
-// src/client/certificate-checks.ts
-var hasWarned = false;
-function withCertificateCheck(tls) {
-  if (tls.ca === undefined)
-    return tls;
-  return { ...tls, rejectUnauthorized: tls.rejectUnauthorized ?? true };
-}
-function warnOfSkippedCheck(url, tls) {
-  if (hasWarned || tls?.ca !== undefined || tls?.rejectUnauthorized !== undefined)
-    return;
-  if (!url.startsWith("https:") || !bunSkipsCertificateChecks())
-    return;
-  hasWarned = true;
-  const problem = "NODE_TLS_REJECT_UNAUTHORIZED makes this client accept any certificate";
-  stderrLogger.warn(`${problem}: unset it, or give the nodes' authority as tls.ca or --ca`);
-}
-
-// src/client/transport/http-client.ts
-var import_protocol = require("@connectrpc/connect/protocol");
-
-// src/runtime/join-bytes.ts
-function lengthOf2(parts) {
-  return parts.reduce((sum, { length }) => sum + length, 0);
-}
-function joinBytes(parts) {
-  const joined = new Uint8Array(lengthOf2(parts));
-  let at = 0;
-  for (const part of parts) {
-    joined.set(part, at);
-    at += part.length;
-  }
-  return joined;
-}
-
-// src/client/transport/http-client.ts
-var IS_DENO = "Deno" in globalThis;
-var REPEATS_WHOLE_BODIES = IS_DENO;
-function abortable(response, signal) {
-  if (!IS_DENO || signal === undefined || response.body === null)
-    return response;
-  const reader = response.body.getReader();
-  const cancel = () => reader.cancel().catch(() => {});
-  signal.addEventListener("abort", cancel, { once: true });
-  const chunks = {
-    async pull(controller) {
-      const { done, value } = await reader.read();
-      signal.throwIfAborted();
-      if (done)
-        controller.close();
-      else
-        controller.enqueue(value);
-    },
-    cancel
-  };
-  return new Response(new ReadableStream(chunks, { highWaterMark: 0 }), response);
-}
-function fetchClient(fetch2) {
-  return async ({ url, method, header, body, signal }, isStreamed) => {
-    const init = {
-      method,
-      headers: header,
-      redirect: "error",
-      timeout: false,
-      signal: signal ?? null,
-      body: null
-    };
-    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
-      init.body = streamOf(body);
-      init.duplex = "half";
-    } else if (body !== undefined) {
-      init.body = await bytesOf(body);
-    }
-    const response = import_protocol.universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
-    return { ...response, header: decodedHeader(response.header) };
-  };
-}
-function headersWith(authorization) {
-  return authorization === undefined ? new Headers : new Headers({ authorization });
-}
-function decodedHeader(header) {
-  const decoded = new Headers(header);
-  decoded.delete("content-encoding");
-  decoded.delete("content-length");
-  return decoded;
-}
-async function bytesOf(body) {
-  const chunks = [];
-  for await (const chunk of body)
-    chunks.push(chunk);
-  return chunks.length === 1 ? chunks[0] : joinBytes(chunks);
-}
-function streamOf(body) {
-  const chunks = body[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await chunks.next();
-      if (done)
-        controller.close();
-      else
-        controller.enqueue(value);
-    },
-    async cancel() {
-      await chunks.return?.();
-    }
-  }, { highWaterMark: 0 });
-}
-
-// src/client/client-options.ts
-function checkClientOptions(options) {
-  const { addresses, token, timeoutMs = 1e4, retries = null, graceMs = 0, tls } = options;
-  const urls = (typeof addresses === "string" ? [addresses] : [...addresses]).map(checkUrl);
-  if (urls.length === 0)
-    throw usageError("addresses is empty: give the URL of a node's HTTP listener");
-  if (!(timeoutMs > 0))
-    throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
-  if (retries !== null && !(retries >= 0))
-    throw usageError(`retries ${retries}: give 0 or more`);
-  const { interceptors = [], shareRequests = true } = options;
-  const tlsOption = tls && { tls: withCertificateCheck(tls) };
-  const ownFetch = (url, init) => {
-    warnOfSkippedCheck(url, tls);
-    return platformFetch(url, { ...init, ...tlsOption });
-  };
-  return {
-    urls,
-    timeoutMs,
-    retries,
-    retriesOverloaded: true,
-    onRetry: options.onRetry ?? (() => {}),
-    graceMs,
-    interceptors,
-    shareRequests: shareRequests === "always" || shareRequests && interceptors.length === 0 && options.fetch === undefined,
-    http: fetchClient(options.fetch ?? ownFetch),
-    headers: async () => headersWith(await authorizationOf(token)),
-    authorization: () => authorizationOf(token)
-  };
-}
-function platformFetch(url, init) {
-  return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
-}
-async function authorizationOf(token) {
-  const given = await tokenOf(token);
-  if (given === undefined)
-    return;
-  const shown = settingText(given);
-  if (TOKEN.test(shown))
-    return `Bearer ${shown}`;
-  throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
-}
-var TOKEN = /^[\x21-\x7e]+$/;
-async function tokenOf(token) {
-  try {
-    return typeof token === "function" ? await token() : token;
-  } catch (cause) {
-    const message = `cannot read the token: ${messageOf(cause)}`;
-    throw new HedgerowError("unauthenticated", message, { cause });
-  }
-}
-function hasCredentials(url) {
-  const { username, password } = new URL(url);
-  return username !== "" || password !== "";
-}
-function checkUrl(given) {
-  const text = settingText(given);
-  if (/^https?:\/\//.test(text) && URL.canParse(text))
-    return text.replace(/\/+$/, "");
-  throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
-}
-
 // src/api/checks/spill-handle.ts
 var HANDLE_PREFIX = "hedgerow-spill:";
 function isHandle(text) {
@@ -5086,6 +4717,153 @@ function printUnlessInterrupted(error) {
     console.error(error);
 }
 
+// src/runtime/real-time.ts
+var MAX_DATE_SHIFT_MS = 500;
+var IS_BUN = "Bun" in globalThis;
+var timersModule = builtinModule("node:timers") ?? globalThis;
+var stopwatch = (IS_BUN ? null : builtinModule("node:perf_hooks")?.performance) ?? performance;
+var readStopwatch = stopwatch.now.bind(stopwatch);
+var readDate = Date.now;
+var realTimers = null;
+var readFreshDate = null;
+function builtinModule(name) {
+  try {
+    return globalThis.process?.getBuiltinModule?.(name);
+  } catch {
+    return;
+  }
+}
+function isFake(timer) {
+  return timer !== undefined && (("clock" in timer) || timer.name.startsWith("bound "));
+}
+function timers() {
+  if (realTimers !== null)
+    return realTimers;
+  const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timersModule;
+  const current = { setTimeout, clearTimeout, setImmediate, clearImmediate };
+  if (!isFake(setTimeout) && !isFake(setImmediate))
+    realTimers = current;
+  return current;
+}
+timers();
+function hasFakeStopwatch() {
+  return IS_BUN && "clock" in globalThis.setTimeout;
+}
+function wallMs() {
+  if (readFreshDate !== null)
+    return readFreshDate();
+  const ms = readDate();
+  const shiftMs = Math.abs(ms - stopwatch.timeOrigin - readStopwatch());
+  if (shiftMs <= MAX_DATE_SHIFT_MS && !hasFakeStopwatch())
+    return ms;
+  readFreshDate = builtinModule("node:vm")?.runInNewContext("() => Date.now()") ?? readDate;
+  return readFreshDate();
+}
+function bunClock() {
+  let nowMs = 0;
+  let lastWallMs = null;
+  let lastAwakeMs = null;
+  return () => {
+    const wall = wallMs();
+    const awake = hasFakeStopwatch() ? null : readStopwatch();
+    if (awake !== null && lastAwakeMs !== null)
+      nowMs += awake - lastAwakeMs;
+    else
+      nowMs += Math.max(0, wall - (lastWallMs ?? wall));
+    lastWallMs = wall;
+    lastAwakeMs = awake;
+    return nowMs;
+  };
+}
+function afterAtomicWait(ms, run) {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  let isCanceled = false;
+  Promise.resolve(Atomics.waitAsync(cell, 0, 0, Math.max(1, ms)).value).then(() => {
+    if (!isCanceled)
+      run();
+  });
+  return () => {
+    isCanceled = true;
+    Atomics.notify(cell, 0);
+  };
+}
+var realTime = {
+  now: IS_BUN ? bunClock() : readStopwatch,
+  wallMs,
+  after(ms, run, kind) {
+    const { setTimeout, clearTimeout } = timers();
+    if (IS_BUN && "clock" in setTimeout)
+      return afterAtomicWait(ms, run);
+    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    if (kind === "background")
+      timer.unref?.();
+    return () => clearTimeout(timer);
+  },
+  afterIo: timersModule.setImmediate === undefined ? null : (run) => {
+    const { setImmediate, clearImmediate } = timers();
+    const immediate = setImmediate(run);
+    return () => clearImmediate(immediate);
+  }
+};
+
+// src/runtime/web.ts
+var clock = {
+  now: () => realTime.now(),
+  wallMicros: () => realTime.wallMs() * 1000,
+  schedule: (ms, run, kind) => ({ cancel: realTime.after(ms, run, kind) }),
+  bootId: ""
+};
+var afterTick = realTime.afterIo ?? ((run) => Promise.resolve().then(run));
+function webRandom() {
+  const pool = new Uint8Array(4096);
+  let used = pool.length;
+  const nextByte = () => {
+    if (used === pool.length) {
+      crypto.getRandomValues(pool);
+      used = 0;
+    }
+    return pool[used++];
+  };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    if (wallMs === lastWallMs)
+      sequence++;
+    else
+      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
+}
+function webRuntime() {
+  return { clock, random: webRandom() };
+}
+var SUSPEND_MS = 1000;
+function leaseRuntime() {
+  let suspendedMs = 0;
+  let lastLead = realTime.wallMs() - clock.now();
+  const now = () => {
+    const awake = clock.now();
+    const lead = realTime.wallMs() - awake;
+    const jumpMs = lead - lastLead - (clock.now() - awake);
+    if (jumpMs > SUSPEND_MS)
+      suspendedMs += jumpMs;
+    lastLead = lead;
+    return awake + suspendedMs;
+  };
+  return { clock: { ...clock, now }, random: webRandom() };
+}
+function jumpDetector(leaseClock) {
+  const leadMs = () => leaseClock.now() - clock.now();
+  const firstLeadMs = leadMs();
+  return () => leadMs() - firstLeadMs > SUSPEND_MS;
+}
+function bunSkipsCertificateChecks() {
+  return "Bun" in globalThis && process.env.NODE_TLS_REJECT_UNAUTHORIZED === "0";
+}
+
 // src/client/close-on-signal.ts
 class SignaledClients {
   #clients = new Set;
@@ -5421,6 +5199,22 @@ function isUnknownMethod(error) {
 
 // src/rpc/batch-encoding.ts
 var import_wire = require("@bufbuild/protobuf/wire");
+
+// src/runtime/join-bytes.ts
+function lengthOf2(parts) {
+  return parts.reduce((sum, { length }) => sum + length, 0);
+}
+function joinBytes(parts) {
+  const joined = new Uint8Array(lengthOf2(parts));
+  let at = 0;
+  for (const part of parts) {
+    joined.set(part, at);
+    at += part.length;
+  }
+  return joined;
+}
+
+// src/rpc/batch-encoding.ts
 function batchEncodingOf(field, { values, offsets }) {
   const content = [
     headOf(ByteBatchSchema.field.values, values.length),
@@ -5453,6 +5247,80 @@ function withOneCopy(schema, codec) {
 }
 function isLarge(batch) {
   return batch !== undefined && batch.values.length >= LARGE_BYTES;
+}
+
+// src/client/transport/http-client.ts
+var import_protocol = require("@connectrpc/connect/protocol");
+var IS_DENO = "Deno" in globalThis;
+var REPEATS_WHOLE_BODIES = IS_DENO;
+function abortable(response, signal) {
+  if (!IS_DENO || signal === undefined || response.body === null)
+    return response;
+  const reader = response.body.getReader();
+  const cancel = () => reader.cancel().catch(() => {});
+  signal.addEventListener("abort", cancel, { once: true });
+  const chunks = {
+    async pull(controller) {
+      const { done, value } = await reader.read();
+      signal.throwIfAborted();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    cancel
+  };
+  return new Response(new ReadableStream(chunks, { highWaterMark: 0 }), response);
+}
+function fetchClient(fetch2) {
+  return async ({ url, method, header, body, signal }, isStreamed) => {
+    const init = {
+      method,
+      headers: header,
+      redirect: "error",
+      timeout: false,
+      signal: signal ?? null,
+      body: null
+    };
+    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
+      init.body = streamOf(body);
+      init.duplex = "half";
+    } else if (body !== undefined) {
+      init.body = await bytesOf(body);
+    }
+    const response = import_protocol.universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
+    return { ...response, header: decodedHeader(response.header) };
+  };
+}
+function headersWith(authorization) {
+  return authorization === undefined ? new Headers : new Headers({ authorization });
+}
+function decodedHeader(header) {
+  const decoded = new Headers(header);
+  decoded.delete("content-encoding");
+  decoded.delete("content-length");
+  return decoded;
+}
+async function bytesOf(body) {
+  const chunks = [];
+  for await (const chunk of body)
+    chunks.push(chunk);
+  return chunks.length === 1 ? chunks[0] : joinBytes(chunks);
+}
+function streamOf(body) {
+  const chunks = body[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    async cancel() {
+      await chunks.return?.();
+    }
+  }, { highWaterMark: 0 });
 }
 
 // src/client/transport/response-decoder.ts
@@ -5724,6 +5592,45 @@ function notANodeError(url) {
 }
 function reasonOf(thrown) {
   return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
+}
+
+// src/observe/format.ts
+function withFields2(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => printLine("warn", message, fields),
+  error: (message, fields = {}) => printLine("error", message, fields)
+};
+function printLine(level, message, fields) {
+  try {
+    console[level](`hedgerow: ${withFields2(message, fields)}`);
+  } catch {}
 }
 
 // src/observe/logger.ts
@@ -9748,6 +9655,99 @@ function stateOf2({ cursor, synced, outage }) {
 }
 function isSameState(a, b) {
   return a.cursor === b.cursor && a.synced === b.synced && a.hasOutage === b.hasOutage;
+}
+
+// src/runtime/hosts.ts
+function isIpv4(host) {
+  return /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
+}
+var LOCALHOST = /^([\w-]+\.)*localhost$/i;
+function isLoopback(host) {
+  if (host === "::1" || LOCALHOST.test(host))
+    return true;
+  return isIpv4(host) && host.startsWith("127.");
+}
+function isLoopbackUrl(url) {
+  return isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ""));
+}
+
+// src/client/certificate-checks.ts
+var hasWarned = false;
+function withCertificateCheck(tls) {
+  if (tls.ca === undefined)
+    return tls;
+  return { ...tls, rejectUnauthorized: tls.rejectUnauthorized ?? true };
+}
+function warnOfSkippedCheck(url, tls) {
+  if (hasWarned || tls?.ca !== undefined || tls?.rejectUnauthorized !== undefined)
+    return;
+  if (!url.startsWith("https:") || !bunSkipsCertificateChecks())
+    return;
+  hasWarned = true;
+  const problem = "NODE_TLS_REJECT_UNAUTHORIZED makes this client accept any certificate";
+  stderrLogger.warn(`${problem}: unset it, or give the nodes' authority as tls.ca or --ca`);
+}
+
+// src/client/client-options.ts
+function checkClientOptions(options) {
+  const { addresses, token, timeoutMs = 1e4, retries = null, graceMs = 0, tls } = options;
+  const urls = (typeof addresses === "string" ? [addresses] : [...addresses]).map(checkUrl);
+  if (urls.length === 0)
+    throw usageError("addresses is empty: give the URL of a node's HTTP listener");
+  if (!(timeoutMs > 0))
+    throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
+  if (retries !== null && !(retries >= 0))
+    throw usageError(`retries ${retries}: give 0 or more`);
+  const { interceptors = [], shareRequests = true } = options;
+  const tlsOption = tls && { tls: withCertificateCheck(tls) };
+  const ownFetch = (url, init) => {
+    warnOfSkippedCheck(url, tls);
+    return platformFetch(url, { ...init, ...tlsOption });
+  };
+  return {
+    urls,
+    timeoutMs,
+    retries,
+    retriesOverloaded: true,
+    onRetry: options.onRetry ?? (() => {}),
+    graceMs,
+    interceptors,
+    shareRequests: shareRequests === "always" || shareRequests && interceptors.length === 0 && options.fetch === undefined,
+    http: fetchClient(options.fetch ?? ownFetch),
+    headers: async () => headersWith(await authorizationOf(token)),
+    authorization: () => authorizationOf(token)
+  };
+}
+function platformFetch(url, init) {
+  return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
+}
+async function authorizationOf(token) {
+  const given = await tokenOf(token);
+  if (given === undefined)
+    return;
+  const shown = settingText(given);
+  if (TOKEN.test(shown))
+    return `Bearer ${shown}`;
+  throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
+}
+var TOKEN = /^[\x21-\x7e]+$/;
+async function tokenOf(token) {
+  try {
+    return typeof token === "function" ? await token() : token;
+  } catch (cause) {
+    const message = `cannot read the token: ${messageOf(cause)}`;
+    throw new HedgerowError("unauthenticated", message, { cause });
+  }
+}
+function hasCredentials(url) {
+  const { username, password } = new URL(url);
+  return username !== "" || password !== "";
+}
+function checkUrl(given) {
+  const text = settingText(given);
+  if (/^https?:\/\//.test(text) && URL.canParse(text))
+    return text.replace(/\/+$/, "");
+  throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
 }
 
 // src/client/transport/check-request.ts
@@ -16391,12 +16391,10 @@ function noFailures() {
 }
 
 // src/client/attach/attachment-calls.ts
-var import_protobuf17 = require("@bufbuild/protobuf");
-function attachmentCallsOf(repeating, openShortcut) {
+function attachmentCallsOf(repeating) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { addresses } = calls;
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
-  const shortcuts = new Map(addresses.urls.map((url) => [url, openShortcut(url)]));
   const unary = (method) => {
     return (request, options) => {
       const url = addresses.current;
@@ -16407,18 +16405,17 @@ function attachmentCallsOf(repeating, openShortcut) {
       });
     };
   };
-  const finish = unary(finishDeliveries);
   return {
     attach: unary(attach),
     renewAttachment: unary(renewAttachment),
-    finishDeliveries: async (request, options) => await shortcuts.get(addresses.current)?.(request, options) ? import_protobuf17.create(finishDeliveries.output) : await finish(request, options),
+    finishDeliveries: unary(finishDeliveries),
     detach: unary(detach),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
 }
 
 // src/portable/activities/activity-worker.ts
-var import_protobuf20 = require("@bufbuild/protobuf");
+var import_protobuf19 = require("@bufbuild/protobuf");
 var import_wkt20 = require("@bufbuild/protobuf/wkt");
 
 // src/portable/activities/call-failures.ts
@@ -16457,7 +16454,7 @@ class CallFailures {
 }
 
 // src/portable/activities/outcome-sender.ts
-var import_protobuf18 = require("@bufbuild/protobuf");
+var import_protobuf17 = require("@bufbuild/protobuf");
 var MAX_IN_FLIGHT3 = 4;
 var MAX_CHARACTERS = 512 * 1024;
 var TIMEOUT_MS = { first: 2000, longest: 16000 };
@@ -16531,7 +16528,7 @@ class OutcomeSender {
     let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
-        await this.calls.finish(import_protobuf18.create(FinishActivitiesRequestSchema, { attempts }), {
+        await this.calls.finish(import_protobuf17.create(FinishActivitiesRequestSchema, { attempts }), {
           timeoutMs,
           signal
         });
@@ -16567,7 +16564,7 @@ function withoutResult(attempt) {
 }
 
 // src/portable/activities/worker-attempt.ts
-var import_protobuf19 = require("@bufbuild/protobuf");
+var import_protobuf18 = require("@bufbuild/protobuf");
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
 var MAX_FAILURE_CHARACTERS2 = 500;
@@ -16651,7 +16648,7 @@ class WorkerAttempt {
     if (rejection === null)
       return failureOf2(thrown);
     const { code, text } = rejection;
-    return { case: "rejection", value: import_protobuf19.create(RejectionSchema, { code, text }) };
+    return { case: "rejection", value: import_protobuf18.create(RejectionSchema, { code, text }) };
   }
   #onTimeout() {
     const problem = `not done within ${this.offered.declared.policy.timeoutMs} ms`;
@@ -16831,7 +16828,7 @@ class ActivityWorker {
     const listedSince = this.options.runtime.clock.now() - FAILED_FOR_MS;
     this.#failed = this.#failed.filter(({ at }) => at > listedSince).slice(-MAX_FAILED_SEQUENCES);
     const isUrgent = isClosing && !this.#hasWithdrawn;
-    return import_protobuf20.create(AcquireActivitiesRequestSchema, {
+    return import_protobuf19.create(AcquireActivitiesRequestSchema, {
       worker: this.#id,
       process: truncate(this.options.process, MAX_PROCESS_CHARACTERS),
       sequence: ++this.#sequence,
@@ -17001,9 +16998,6 @@ class AttachedCluster extends RemoteCluster {
   constructor({ client, handlers, activityGraceMs }, platform) {
     super(client, platform);
     const { runtime, logger, calls, work } = this.parts;
-    const { headers, interceptors } = checkClientOptions(client);
-    const isObserved = client.fetch !== undefined || interceptors.length > 0;
-    const openShortcut = (url) => isObserved ? null : platform.openResultShortcut?.(url, headers) ?? null;
     const process2 = platform.worker || "client";
     const node = () => this;
     const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
@@ -17024,7 +17018,7 @@ class AttachedCluster extends RemoteCluster {
         node
       }),
       process: process2,
-      calls: attachmentCallsOf(calls, openShortcut),
+      calls: attachmentCallsOf(calls),
       addresses: calls.addresses
     });
   }
@@ -17102,91 +17096,6 @@ function handlersWithNode(handlers, node, { transfers }, steps) {
     steps: steps.prefixes.length > 0 ? steps : undefined,
     onGap
   };
-}
-
-// src/client/attach/result-shortcut.ts
-var import_node_net = require("node:net");
-var import_protobuf21 = require("@bufbuild/protobuf");
-var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
-var SUCCESS = [
-  `\r
-content-type: application/proto\r
-`,
-  `\r
-content-length: 0\r
-`,
-  `\r
-\r
-`
-];
-var openResultShortcut = (address, headers) => {
-  const url = new URL(address + PATH);
-  if (url.protocol !== "http:" || !isLoopbackUrl(url))
-    return null;
-  const target = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || 80) };
-  const start = `POST ${url.pathname} HTTP/1.1\r
-host: ${url.host}\r
-content-type: application/proto\r
-`;
-  const idle = [];
-  return async (given, { timeoutMs, signal }) => {
-    const request = import_protobuf21.create(FinishDeliveriesRequestSchema, given);
-    const body = import_protobuf21.toBinary(FinishDeliveriesRequestSchema, request);
-    let head = `${start}hedgerow-attachment: ${request.attachment}\r
-`;
-    for (const [name, value] of await headers())
-      head += `${name}: ${value}\r
-`;
-    head += `connect-protocol-version: 1\r
-content-length: ${body.length}\r
-\r
-`;
-    if (signal.aborted)
-      return false;
-    while (idle.at(-1)?.isClosed)
-      idle.pop();
-    const socket = idle.pop() ?? new ResultSocket(import_node_net.connect(target), timeoutMs, signal);
-    const isSuccess = await socket.post(Buffer.concat([Buffer.from(head, "latin1"), body]));
-    if (isSuccess)
-      idle.push(socket);
-    return isSuccess;
-  };
-};
-
-class ResultSocket {
-  socket;
-  #settle = null;
-  constructor(socket, idleMs, signal) {
-    this.socket = socket;
-    const close = () => void socket.destroy();
-    const unfollow = onAbort(signal, close);
-    socket.setNoDelay().setTimeout(idleMs, close).unref();
-    socket.on("error", close);
-    socket.on("data", (chunk) => this.#read(chunk.toString("latin1").toLowerCase()));
-    socket.on("close", () => {
-      unfollow();
-      this.#settle?.(false);
-    });
-  }
-  get isClosed() {
-    return !this.socket.writable;
-  }
-  post(request) {
-    return new Promise((resolve) => {
-      this.#settle = resolve;
-      this.socket.write(request);
-    });
-  }
-  #read(response) {
-    const isSuccess = response.startsWith("http/1.1 200 ") && SUCCESS.every((part) => response.includes(part));
-    const isLast = response.includes(`\r
-connection: close\r
-`);
-    if (!isSuccess || isLast || this.#settle === null)
-      this.socket.destroy();
-    this.#settle?.(isSuccess);
-    this.#settle = null;
-  }
 }
 
 // src/client/transport/node-http.ts
@@ -17596,7 +17505,6 @@ function closedError3({ rstCode }) {
 
 // src/client/transport/node-http.ts
 var MIN_RECONNECT_MS = 1000;
-var DECLARED_BODY_BYTES = 16 * 1024;
 
 class NodeHttp {
   clock;
@@ -17670,8 +17578,7 @@ class ServerConnections {
     const bytes = body === undefined ? new Uint8Array : await bytesOf(body);
     const { pathname, search } = new URL(url);
     const headers = headersOf(header);
-    if (bytes.length > DECLARED_BODY_BYTES)
-      headers["content-length"] = bytes.length;
+    headers["content-length"] = bytes.length;
     const opened = await this.#openStream(method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {
@@ -17818,10 +17725,9 @@ function keyState(handlers) {
 var NODE = {
   worker: `${import_node_os.hostname()}/${process.pid}`,
   processZone,
-  openHttp: (clock, tls) => new NodeHttp(clock, tls),
-  openResultShortcut
+  openHttp: (clock, tls) => new NodeHttp(clock, tls)
 };
-var connect4 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+var connect3 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
 var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
 // Annotate the CommonJS export names for ESM import in node:
 0 && (module.exports = { AcquireActivitiesRequestSchema: null, AcquireActivitiesResponseSchema: null, AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, ActivityAction: null, ActivityActionSchema: null, ActivityAttemptSchema: null, ActivityCountsSchema: null, ActivityEndSchema: null, ActivityFailureSchema: null, ActivityHandlerSchema: null, ActivityOfferSchema: null, ActivityStartSchema: null, ActivityStatusSchema: null, ActorService: null, AddStatePrefixRequestSchema: null, AddStatePrefixResponseSchema: null, AlarmCountsRequestSchema: null, AlarmCountsResponseSchema: null, AlarmPhase: null, AlarmPhaseSchema: null, AlarmStatusSchema: null, AlarmsRequestSchema: null, AlarmsResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, AwaitRunsRequestSchema: null, AwaitRunsResponseSchema: null, AwaitStreamsRequestSchema: null, AwaitStreamsResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, ByteBatchSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ChainedCallSchema: null, ChainedResultSchema: null, ChangeActivityRequestSchema: null, ChangeActivityResponseSchema: null, ChangeAlarmRequestSchema: null, ChangeAlarmResponseSchema: null, ChangeFeedRequestSchema: null, ChangeFeedResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, CloseStreamRequestSchema: null, CloseStreamResponseSchema: null, ClusterReportSchema: null, CountActivitiesRequestSchema: null, CountActivitiesResponseSchema: null, CountQueuedCallsRequestSchema: null, CountQueuedCallsResponseSchema: null, CutLinkSchema: null, DeclaredAlarmsSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveredStreamSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, DiscardQueuedCallsRequestSchema: null, DiscardQueuedCallsResponseSchema: null, EntrySchema: null, EraseActorRequestSchema: null, EraseActorResponseSchema: null, ErrorDetailSchema: null, ErrorFactsSchema: null, FeedFailureSchema: null, FeedItemSchema: null, FeedItemsOpenedSchema: null, FenceSchema: null, FinishActivitiesRequestSchema: null, FinishActivitiesResponseSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, FinishedAttemptSchema: null, FullWorkerSchema: null, GetActorRequestSchema: null, GetActorResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HandlerGapSchema: null, HedgerowError: null, HedgerowService: null, ImportQueuedCallsRequestSchema: null, ImportQueuedCallsResponseSchema: null, InboxProblemSchema: null, InboxService: null, InboxSetupReportSchema: null, Integer: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, LateAlarmCauseSchema: null, ListActivitiesRequestSchema: null, ListActivitiesResponseSchema: null, ListQueuedCallsRequestSchema: null, ListQueuedCallsResponseSchema: null, ListRequestSchema: null, ListResponseSchema: null, ListRunningStepsRequestSchema: null, ListRunningStepsResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, MethodNamesSchema: null, NamedAlarmChangeSchema: null, NamedAlarmChangesSchema: null, NamedAlarmHandlerSchema: null, NamedAlarmHandlersSchema: null, NamedAlarmTimeSchema: null, NamedAlarmTimesSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OpenStreamRequestSchema: null, OpenStreamResponseSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, PrefixAlarmsSchema: null, PrefixWorkersSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PublishRequestSchema: null, PublishResponseSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, QueuedCallCountsSchema: null, QueuedCallIdsSchema: null, QueuedCallStatusSchema: null, ReadStreamRequestSchema: null, ReadStreamResponseSchema: null, Rejected: null, RejectionSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RemoveStatePrefixRequestSchema: null, RemoveStatePrefixResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewClaimsRequestSchema: null, RenewClaimsResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, RenewRunsRequestSchema: null, RenewRunsResponseSchema: null, RepeatRunRequestSchema: null, RepeatRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RetryActivitiesRequestSchema: null, RetryActivitiesResponseSchema: null, RetryAlarmsRequestSchema: null, RetryAlarmsResponseSchema: null, RetryQueuedCallsRequestSchema: null, RetryQueuedCallsResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunRenewalSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunService: null, RunStatusSchema: null, RunningStepSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleService: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerOnceRequestSchema: null, SendToOwnerOnceResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SharedScheduleSchema: null, SharedSchedulesRequestSchema: null, SharedSchedulesResponseSchema: null, SkippedKeysSchema: null, SpillAppendRequestSchema: null, SpillAppendResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillFetchRequestSchema: null, SpillFetchResponseSchema: null, SpillFindRequestSchema: null, SpillFindResponseSchema: null, SpillFreeRequestSchema: null, SpillFreeResponseSchema: null, SpillLimitsSchema: null, SpillOpenRequestSchema: null, SpillOpenResponseSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StateHandlerSchema: null, StateHandlersSchema: null, StateHistoryTimesSchema: null, StatePrefixesRequestSchema: null, StatePrefixesResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepChangeSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StepInputSchema: null, StepProblemSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamMembersSchema: null, StreamPartSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, SubscribeRequestSchema: null, SubscribeResponseSchema: null, TaskFailuresSchema: null, TopicMessageSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, UnreportedNodeSchema: null, VersionWorkersSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchFeedRequestSchema: null, WatchFeedResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, WorkerReportSchema: null, WriteStreamRequestSchema: null, WriteStreamResponseSchema: null, actor: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, keyState: null, method: null, queueFunctionName: null, queuedCall: null, silentLogger: null, textOf: null });

@@ -6,7 +6,6 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 import pytest
 from attached import KEYS, attach, attach_node, echo, until_owned
@@ -15,7 +14,6 @@ from streaming_proxy import StreamingProxy, streaming_proxy
 
 import hedgerow
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._transport.service import Service
 
 
 @pytest.fixture
@@ -161,30 +159,11 @@ def test_close_confirms_the_grants_sends_the_last_reply_and_detaches(proxy: Stre
     assert {request.headers.get("hedgerow-attachment") for request in calls[1:]} == {attachment}
 
 
-def test_on_loopback_results_skip_the_transport_and_carry_the_token(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_stream_and_the_results_carry_the_token(tmp_path: Path) -> None:
     token, tokens = "w" * 32, tmp_path / "tokens"
     tokens.write_text(f"rw {token}\n")
-    transported, finish = list[object](), Service.finish_deliveries
-
-    def record(*arguments: Any, **options: Any) -> Any:
-        transported.append(arguments)
-        return finish(*arguments, **options)
-
-    monkeypatch.setattr(Service, "finish_deliveries", record)
     with (
         attach_node(tmp_path, "--client-token-file", str(tokens)) as server,
         attach(server.url, on_send=echo, token=token) as node,
     ):
         assert [node.send("a"), node.send("b" * 1_000_000)] == [b"a", b"b" * 1_000_000]
-        assert transported == []
-        node._loop.run(close_shortcut(node))
-        assert (node.send("c"), len(transported)) == (b"c", 1)
-
-
-async def close_shortcut(node: hedgerow.AttachedCluster) -> None:
-    attachment = node._async._process.attachment
-    assert attachment is not None
-    for shortcut in attachment._shortcuts.values():
-        shortcut.close()

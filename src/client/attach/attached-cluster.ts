@@ -9,7 +9,6 @@ import { KeyStateRunner } from "../../portable/actors/run-step.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
 import { callOf } from "../cluster/client-keys.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
-import { checkClientOptions } from "../client-options.ts";
 import { RemoteCluster } from "../cluster/remote-cluster.ts";
 import type { RemoteParts } from "../cluster/remote-parts.ts";
 import type { Platform } from "../connect-options.ts";
@@ -47,10 +46,6 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
   ) {
     super(client, platform);
     const { runtime, logger, calls, work } = this.parts;
-    const { headers, interceptors } = checkClientOptions(client);
-    const isObserved = client.fetch !== undefined || interceptors.length > 0; // these see each call
-    const openShortcut = (url: string) =>
-      isObserved ? null : (platform.openResultShortcut?.(url, headers) ?? null);
     const process = platform.worker || "client";
     const node = () => this;
     const steps = new KeyStateRunner(checkedPrefixes("attach: ", handlers), {
@@ -71,7 +66,7 @@ export class AttachedCluster extends RemoteCluster implements AttachedClient {
         node,
       }),
       process,
-      calls: attachmentCallsOf(calls, openShortcut),
+      calls: attachmentCallsOf(calls),
       addresses: calls.addresses,
     });
   }

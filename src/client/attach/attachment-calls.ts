@@ -1,5 +1,4 @@
 import {
-  create,
   type DescMessage,
   type DescMethodUnary,
   type MessageInitShape,
@@ -38,28 +37,12 @@ export interface AttachmentCalls {
   ) => AsyncIterable<ResponseOf<"watchAttachment">>;
 }
 
-/**
- * A cheaper way to call `FinishDeliveries`. Returns whether the node has the results. Repeating a result has no effect,
- * so after a failure the usual call follows, and reports the error.
- */
-export type ResultShortcut = (...call: Parameters<Unary<"finishDeliveries">>) => Promise<boolean>;
-
-/** Returns null if there is no shortcut to this address. `headers`: those of the client's token. */
-export type OpenResultShortcut = (
-  address: string,
-  headers: () => Promise<Headers>,
-) => ResultShortcut | null;
-
 /** Each call goes to the client's current address, and moves that after a transient error. */
-export function attachmentCallsOf(
-  repeating: Calls,
-  openShortcut: (address: string) => ResultShortcut | null,
-): AttachmentCalls {
+export function attachmentCallsOf(repeating: Calls): AttachmentCalls {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { addresses } = calls;
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } =
     HedgerowService.method;
-  const shortcuts = new Map(addresses.urls.map((url) => [url, openShortcut(url)]));
   const unary = <I extends DescMessage, O extends DescMessage>(method: DescMethodUnary<I, O>) => {
     return (request: MessageInitShape<I>, options: UnaryOptions) => {
       const url = addresses.current;
@@ -69,14 +52,10 @@ export function attachmentCallsOf(
       });
     };
   };
-  const finish = unary(finishDeliveries);
   return {
     attach: unary(attach),
     renewAttachment: unary(renewAttachment),
-    finishDeliveries: async (request, options) =>
-      (await shortcuts.get(addresses.current)?.(request, options))
-        ? create(finishDeliveries.output)
-        : await finish(request, options),
+    finishDeliveries: unary(finishDeliveries),
     detach: unary(detach),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options),
   };

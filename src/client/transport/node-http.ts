@@ -20,8 +20,6 @@ import { NodeHttp2Request } from "./node-http2-request.ts";
 
 /** Minimum milliseconds between two reconnects, since many calls may time out at a node that is only slow. */
 const MIN_RECONNECT_MS = 1_000;
-/** Larger bodies declare their length, so a node that is short of memory can refuse them before it stores a part. */
-const DECLARED_BODY_BYTES = 16 * 1024;
 
 /** Sends requests by HTTP/2, or by HTTP/1.1 to servers without it. Idle connections do not keep a process alive. */
 export class NodeHttp implements OpenHttp {
@@ -112,7 +110,8 @@ class ServerConnections {
     const bytes = body === undefined ? new Uint8Array() : await bytesOf(body);
     const { pathname, search } = new URL(url);
     const headers = headersOf(header);
-    if (bytes.length > DECLARED_BODY_BYTES) headers["content-length"] = bytes.length;
+    // A node reads a body of known length without a stream, and can refuse it before it stores a part.
+    headers["content-length"] = bytes.length;
     const opened = await this.#openStream(method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {

@@ -3,11 +3,6 @@ import type { Node } from "../../process/processes.ts";
 import { Driver } from "../client-trial/driver.ts";
 import type { ServiceEvent } from "./checks.ts";
 
-/** Clients have a shortcut for loopback, which workers cannot use. This URL reaches the same port without it. */
-export function asRemoteUrl(url: string): string {
-  return url.replace("127.0.0.1", "0.0.0.0");
-}
-
 /** A driver of DRIVER.md, with a proxy of its own before its node, or for a worker before the balancer. */
 export class Service extends Driver<ServiceEvent> {
   /** Whether the trial has begun to end the process. */
@@ -21,8 +16,7 @@ export class Service extends Driver<ServiceEvent> {
     private readonly sharedPod: Pod | null,
     readonly proxy: TcpProxy,
   ) {
-    const url = `http://${proxy.host}`;
-    super(command, name, [proxy], [sharedPod === null ? asRemoteUrl(url) : url]);
+    super(command, name, [proxy], [`http://${proxy.host}`]);
   }
 
   get pod(): Pod {

@@ -26,16 +26,11 @@ export async function startCounterNodes(
   flags: readonly string[],
 ): Promise<Cluster> {
   const prefixes = Array.from({ length: MAX_SERVICES }, (_, i) => ["--state-prefix", prefixOf(i)]);
-  const all = [...flags, "--shards", "31", "--http-hosts", "0.0.0.0", ...prefixes.flat()];
+  const all = [...flags, "--shards", "31", ...prefixes.flat()];
   const cluster = await Cluster.start({ nodes, lease, flags: all, store: await POSTGRES.make() });
   atEnd(() => cluster[Symbol.asyncDispose]());
   await cluster.settled();
   return cluster;
-}
-
-/** Clients have a shortcut for loopback. This address reaches the same port without it, as from another machine. */
-export function withoutShortcut(url: string): string {
-  return url.replace("127.0.0.1", "0.0.0.0");
 }
 
 export class CounterService {

@@ -1,11 +1,10 @@
 import { join } from "node:path";
 import { until } from "../../kit/wait.ts";
-import { asRemoteUrl } from "../attach-trial/pod.ts";
 import { Driver } from "../client-trial/driver.ts";
 
 export const COUNTERS = "counters/";
 /** The flags of nodes for these workers. */
-export const COUNTER_FLAGS = ["--workers", "--state-prefix", COUNTERS, "--http-hosts", "0.0.0.0"];
+export const COUNTER_FLAGS = ["--workers", "--state-prefix", COUNTERS];
 const PROCESSES = 3;
 const DRIVER = join(import.meta.dir, "many-workers.mjs");
 const START_MS = 90_000;
@@ -39,7 +38,7 @@ export class ManyWorkers implements AsyncDisposable {
     await using starting = new AsyncDisposableStack();
     const each = JSON.stringify({ ...options, workers: options.workers / PROCESSES });
     const drivers = Array.from({ length: PROCESSES }, (_, i) =>
-      starting.use(new Driver(["node", DRIVER, each], `process-${i}`, [], [asRemoteUrl(url)])),
+      starting.use(new Driver(["node", DRIVER, each], `process-${i}`, [], [url])),
     );
     for (const driver of drivers) {
       await until(`${driver.name} attaches`, () => driver.events[0] ?? !driver.running, START_MS);

@@ -31,7 +31,7 @@ const TOKEN_LINES = [
   `scope ledgers ${TOKENS.ledgers} rw:${LEDGERS}*`,
 ];
 const FLAGS = [
-  ...["--workers", "--shards", "31", "--http-hosts", "0.0.0.0"],
+  ...["--workers", "--shards", "31"],
   ...[...GAME_PREFIXES, LEDGERS].flatMap((prefix) => ["--state-prefix", prefix]),
 ];
 /** Longer than a takeover, so some alarms sleep through each fault. */

@@ -19,7 +19,6 @@ from .._transport.service import Service
 from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender
-from .socket_shortcut import SocketShortcut
 from .worker_retries import (
     SLOW_OPENING,
     SLOW_RESULT,
@@ -75,7 +74,6 @@ class Attachment:
         self.calls = calls
         self._retries = retries
         retries.forget("renew", "watch", "finish")
-        self._shortcuts = {connection: SocketShortcut(connection) for connection in calls.connections}
         self._listener = listener
         self._leader = ""
         self._renewed_at = now()
@@ -103,8 +101,6 @@ class Attachment:
         self.grants.close(reason.message)
         self.ended.abort(reason)
         self.results.close()
-        for shortcut in self._shortcuts.values():
-            shortcut.close()
         for task in self._tasks:
             task.cancel()
 
@@ -235,9 +231,6 @@ class Attachment:
         # A later stream replaces an earlier one, so a worker ends a slow opening instead of waiting beside it.
         opening_time = min(slow_time(SLOW_OPENING, unopened), WORKER_IDLE_TIMEOUT)
         first, idle = (opening_time, WORKER_IDLE_TIMEOUT) if self.node.is_worker else (self.lease, self.lease)
-        async with aclosing(self._shortcuts[connection].watch(self._next_watch_request(), first, idle)) as stream:
-            async for response in stream:
-                yield response
         request = self._next_watch_request()
         async with aclosing(connection.stream(Service.watch_attachment, request, first, idle)) as stream:
             async for response in stream:
@@ -260,16 +253,12 @@ class Attachment:
 
     async def _send_results(self, results: list[pb.DeliveryResult]) -> None:
         request = pb.FinishDeliveriesRequest(attachment=self.node.attachment, results=results)
-        await self._send_promptly(partial(self._finish, request))
+        await self._send_promptly(partial(self.calls.attempt, Service.finish_deliveries, request, self.lease / 2))
         self._retries.forget("finish")
 
     async def _send_promptly(self, send: Callable[[], Awaitable[object]]) -> None:
         """Makes a call for which keys wait. A worker sends it again beside a slow one."""
         await (self._retries.race(SLOW_RESULT, send) if self.node.is_worker else send())
-
-    async def _finish(self, request: pb.FinishDeliveriesRequest) -> None:
-        if not await self._shortcuts[self.calls.connection].send(request, self.lease / 4):
-            await self.calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
     def _blocked_error(self, error: HedgerowError, since: float, problem: str) -> HedgerowError:
         """Replaces an error whose cause is that this process was blocked."""

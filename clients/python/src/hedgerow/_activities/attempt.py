@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import math
 from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
@@ -96,7 +96,8 @@ class Attempt:
         granted, handler, lost = self._granted, self._handler, runner.event_of(self.lost)
         assert granted.fence is not None
         fence = Held(granted.fence.name, granted.fence.token, runner.event_of(self.claim.lost))
-        activity = Activity(granted.id, granted.key, granted.name, granted.attempt, lost, fence, lambda: node)
+        end = partial(self._end_early, asyncio.get_running_loop())
+        activity = Activity(granted.id, granted.key, granted.name, granted.attempt, lost, fence, lambda: node, end)
         kind = HandlerKind(f"activity {granted.prefix}", is_attempt=True, has_own_thread=True)
         handler.running += 1
         self._cancel = runner.start(partial(self._invoke, activity), self._on_end, kind, math.inf)
@@ -111,6 +112,15 @@ class Attempt:
             self._cancel()
             if stop_timeout < math.inf:
                 self._after(stop_timeout, partial(self._give_up, reason))
+
+    def _end_early(self, loop: asyncio.AbstractEventLoop, result: object) -> None:
+        def decide(text: str) -> None:
+            signal = self.lost.reason
+            if not self._has_outcome and (signal is None or signal.code == "canceled"):
+                self._decide(Oneof("result", text))
+
+        with suppress(RuntimeError):  # the client has closed
+            loop.call_soon_threadsafe(decide, self._handler.declared.dump_result(result))
 
     def _after(self, seconds: float, callback: Callable[[], object]) -> None:
         self._timers.callback(Timer(seconds, callback).cancel)

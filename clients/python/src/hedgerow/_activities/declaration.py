@@ -28,6 +28,8 @@ class DeclaredActivity:
         self.title = title = f"{kind.__name__}.{self.name}"
         self.endings = endings
         self.default_max_concurrent = DEFAULT_MAX_CONCURRENT
+        self.is_offered = True
+        """If false, this process starts and ends the activity, and leaves its attempts to others."""
         self._function = function
         check_callable(**{title: function})
         parameters = _positional_parameters(function)

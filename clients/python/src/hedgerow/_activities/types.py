@@ -47,6 +47,8 @@ class Activity[Event: threading.Event | asyncio.Event = threading.Event]:
     fence: Held[Event]
     """The attempt's lock. A write with it fails once another attempt may have begun."""
     _get_node: Callable[[], object] = field(repr=False, compare=False)
+    _end_early: Callable[[object], None] = field(default=lambda _: None, repr=False, compare=False)
+    """Gives the attempt its result from any thread. The function keeps its capacity until it ends."""
 
     node = _NodeProperty()
     """The client that runs the attempt."""

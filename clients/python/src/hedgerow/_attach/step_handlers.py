@@ -110,7 +110,7 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
             for name, each in key_state._activities.items()
         ],
     )
-    activities = [ActivityHandler(prefix, each, each.run) for each in key_state._activities.values()]
+    activities = [ActivityHandler(prefix, each, each.run) for each in key_state._activities.values() if each.is_offered]
     return StepHandler(
         option,
         lambda request, _: run(request),

@@ -15,6 +15,7 @@ from .._arguments import Seconds
 from .._claims.claims import DEFAULT_LEASE
 from .._runtime.loop_thread import check_blocking
 from .._types import Held, Run
+from ._task_actors import discover_task_actors
 
 _MODULES = ("actors", "jobs")
 _Registry = dict[str, tuple[Callable[[Any], object], dict[str, Any]]]
@@ -68,7 +69,7 @@ def discover() -> dict[str, type]:
 
     An actor that such a module only imports is left out. It may be the declaration of another service's actor.
     """
-    actors: dict[str, type] = {}
+    actors = discover_task_actors()
     installed = apps.get_app_configs()
     names = [f"{app.name}.{end}" for app in installed for end in _MODULES if module_has_submodule(app.module, end)]
     for name in names:

@@ -18,7 +18,7 @@ from ._offline import offline_cluster
 from ._settings import read_settings
 from ._worker import running_worker
 
-__all__ = ["NodeTestCase", "offline_actor", "pass_time", "queued_calls", "run_queued_calls"]
+__all__ = ["NodeTestCase", "offline_actor", "pass_time", "queued_calls", "run_queued_calls", "run_tasks"]
 
 _QUEUE_TIMEOUT = 60
 """Seconds for which a test waits for its worker."""
@@ -56,6 +56,13 @@ def pass_time(delay: Seconds, *, run_activities: bool = False) -> None:
     if os.getpid() in worker_clients:
         raise RuntimeError("a real node follows the real time: fire the alarm with the node's ring_alarm")
     offline_cluster().pass_time(delay, run_activities=run_activities)
+
+
+def run_tasks() -> None:
+    """Runs the enqueued tasks that are due, and those that they enqueue. `pass_time` makes later ones due."""
+    if os.getpid() in worker_clients:
+        return run_queued_calls()
+    return offline_cluster().pass_time(0, run_activities=True)
 
 
 def offline_actor[Actor](actor_type: type[Actor], id: Id) -> OfflineActor[Actor]:

@@ -5,8 +5,6 @@ metadata:
   name: shop-worker
 spec:
   replicas: 2
-  # A worker with a wrong token or a missing prefix exits at its start, which then stops the rollout.
-  minReadySeconds: 15
   selector:
     matchLabels: { app: shop-worker }
   template:
@@ -19,6 +17,7 @@ spec:
         - name: worker
           image: registry.example/shop:1
           command: [python, manage.py, hedgerow, worker]
+          args: [--ready-addr, ":3000"]
           env:
             - name: HEDGEROW_SERVER
               value: http://hedgerow:9090
@@ -28,6 +27,17 @@ spec:
           envFrom:
             # Your own Secret, with the keys PGHOST, PGUSER, PGPASSWORD and SECRET_KEY.
             - secretRef: { name: shop }
+          # Passes once the worker has reached the database and the nodes. A broken worker thus stops the rollout.
+          readinessProbe:
+            httpGet: { port: 3000 }
+            periodSeconds: 2
+          resources:
+            requests: { cpu: 100m, memory: 128Mi }
+          securityContext:
+            runAsNonRoot: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+            seccompProfile: { type: RuntimeDefault }
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -59,6 +69,13 @@ spec:
             preStop:
               # The Service stops sending requests before the pod stops.
               sleep: { seconds: 5 }
+          resources:
+            requests: { cpu: 100m, memory: 128Mi }
+          securityContext:
+            runAsNonRoot: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+            seccompProfile: { type: RuntimeDefault }
 ---
 apiVersion: v1
 kind: Service

@@ -13,6 +13,7 @@ from functools import partial
 from ._errors import HedgerowError
 from ._log import logger
 from ._runtime.callbacks import Callback, is_interruption
+from ._runtime.program_failure import report_failure
 from ._runtime.program_waits import ProgramWaits
 from ._runtime.program_work import ProgramWork, running_job
 from ._runtime.signal import Signal
@@ -67,7 +68,8 @@ class Job:
         if failure is not None and is_own_signal and not self._is_closed_by_program:
             failure.log(f"{what} failed")
             return "failed", failure.message
-        if failure is not None and not (stop.is_set() and is_interruption(failure.error)):
+        has_failed = failure is not None and not (stop.is_set() and is_interruption(failure.error))
+        if failure is not None and has_failed:
             failure.log(f"{what} failed")
         if reason := given_up.reason or stop.reason:
             if reason.code == "claim_lost":
@@ -78,6 +80,8 @@ class Job:
                 raise HedgerowError("stopped", "the job still runs, so its lock is left to expire: end it at `lost`")
             log = logger.error if reason.code == "timeout" else logger.warning
             log("%s was stopped: %s", what, reason)
+            if reason.code == "timeout" and not has_failed:
+                report_failure(f"{what} failed", reason, failure)
             return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
         return ("ok", "") if failure is None else ("failed", failure.message)
 

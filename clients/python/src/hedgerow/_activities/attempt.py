@@ -19,7 +19,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._log import logger
 from .._rejected import rejection_of
 from .._runtime.callbacks import is_interruption
-from .._runtime.program_failure import ProgramFailure
+from .._runtime.program_failure import ProgramFailure, report_failure
 from .._runtime.signal import Signal
 from .._runtime.timers import Timer
 from .._transport.block_meter import is_caused_by_block
@@ -174,7 +174,7 @@ class Attempt:
         if isinstance(result, ProgramFailure) and isinstance(result.error, SystemExit):
             return _CRASHED
         if signal is not None and signal.code != "canceled":
-            return self._outcome_after(signal)
+            return self._outcome_after(signal, result if isinstance(result, ProgramFailure) else None)
         if isinstance(result, str):
             return Oneof("result", result)
         if rejection := rejection_of(result.error):
@@ -182,11 +182,13 @@ class Attempt:
         message = signal.message if signal and not _is_unexpected(result, signal) else result.message
         return Oneof("failure", message[:_MAX_FAILURE_LENGTH])
 
-    def _outcome_after(self, signal: HedgerowError) -> Outcome:
+    def _outcome_after(self, signal: HedgerowError, failure: ProgramFailure | None = None) -> Outcome:
         """The outcome after a timeout, a close or the loss of the lock, however the function ends."""
         log = logger.error if signal.code == "timeout" else logger.warning
         log("%s was stopped: %s", self._what, signal.message)
         if signal.code == "timeout":
+            if failure is None or not _is_unexpected(failure, signal):  # else its own error was reported
+                report_failure(f"{self._what} failed", signal, failure)
             return Oneof("failure", signal.message)
         return _CRASHED if is_caused_by_block(signal) else _INTERRUPTED
 

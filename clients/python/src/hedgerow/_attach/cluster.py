@@ -2,6 +2,7 @@
 
 import asyncio
 import builtins
+import contextvars
 import inspect
 import sys
 import threading
@@ -201,7 +202,7 @@ class AttachedCluster(Cluster):
             ),
             close_on_signal,
         )
-        self._start_work = self._new_work_starter() if has_greenlets() else self._pool.submit
+        self._start_work = self._new_work_starter() if has_greenlets() else self._submit
 
     @property
     def name(self) -> str:
@@ -370,6 +371,10 @@ class AttachedCluster(Cluster):
         self, handler: Callable[[Stream[bytes], Any], StreamReplies], stream: DeliveredStream, context: object
     ) -> None:
         serve_blocking(handler, self._loop, stream, context)
+
+    def _submit(self, work: Callable[[], None]) -> None:
+        """The work gets a context of its own, so an error tracker shows no tags of the thread's previous work."""
+        self._pool.submit(partial(contextvars.Context().run, work))
 
     async def _call_in_thread(self, function: Callable[..., object], *arguments: object) -> None:
         await call_in_thread(self._start_work, self._marking_worker()(partial(function, *arguments)))

@@ -18,7 +18,7 @@ from .._messages.handler import DeliveredStream
 from .._rejected import rejection_of
 from .._runtime.callbacks import is_interruption
 from .._runtime.clock import now
-from .._runtime.program_failure import ProgramFailure
+from .._runtime.program_failure import ProgramFailure, report_failure
 from .._runtime.signal import Signal
 from .._runtime.timers import Timer
 from .._states.step_runner import StepRequest, StepResult, impure_use_error
@@ -326,6 +326,7 @@ class HandlerCall:
 
 def _bad_reply_failure(name: str, reply: BadReply) -> Failure:
     logger.error("%s has a bad reply: %s", name, reply.problem)
+    report_failure(f"{name} has a bad reply", ValueError(reply.problem))
     return Failure(f"{name} has a bad reply: {reply.problem}")
 
 

@@ -35,6 +35,8 @@ _protected_loops = WeakSet[asyncio.AbstractEventLoop]()
 _thread = helper_threads.HelperThreads("hedgerow-log", limit=1)
 _records: deque[tuple[logging.LogRecord, contextvars.Context]] = deque()
 """A record leaves when its handlers have returned."""
+_calls: deque[tuple[Callable[[], None], contextvars.Context]] = deque()
+"""The same for the functions of `call_in_log_thread`."""
 _dropped = 0
 
 
@@ -56,10 +58,20 @@ def protect_loop(loop: asyncio.AbstractEventLoop) -> None:
         _protected_loops.add(loop)
 
 
+def call_in_log_thread(function: Callable[[], None], context: contextvars.Context) -> None:
+    """Runs the program's code as a log handler: in order with the records, and with the same limit."""
+    global _dropped
+    if len(_calls) < _MAX_RECORDS:
+        _calls.append((function, context))
+        _thread.submit(_call_next)
+    else:
+        _dropped += 1
+
+
 async def drain_log() -> None:
     """Waits for the handlers of the waiting records, for a limited time."""
     for _ in range(round(_CLOSE_TIMEOUT / _POLL_INTERVAL)):
-        if not _records:
+        if not (_records or _calls):
             return
         await sleep(_POLL_INTERVAL)
 
@@ -67,9 +79,10 @@ async def drain_log() -> None:
 def flush_log(timeout: float = _EXIT_TIMEOUT) -> None:
     """For the end of the process. Prints the records that the handlers have not finished within the timeout."""
     for _ in range(round(timeout / _POLL_INTERVAL)):
-        if not _records:
+        if not (_records or _calls):
             return
         time.sleep(_POLL_INTERVAL)
+    _calls.clear()
     with suppress(IndexError):  # no record is left
         _unlock_handlers(logging.getLogger(_records[0][0].name))
         while True:
@@ -136,6 +149,22 @@ def _handle_next() -> None:
         _records.popleft()
 
 
+def _call_next() -> None:
+    with suppress(IndexError):  # `flush_log` has dropped the function
+        function, context = _calls[0]
+        context.run(_call, function)
+        _calls.popleft()
+
+
+def _call(function: Callable[[], None]) -> None:
+    try:
+        with helper_threads.program_context():
+            function()
+    except BaseException:
+        with suppress(BaseException):
+            sys.stderr.write(f"hedgerow: the report of a failure has failed:\n{traceback.format_exc()}")
+
+
 def _handle(record: logging.LogRecord) -> None:
     try:
         with helper_threads.program_context():
@@ -154,3 +183,4 @@ def _print(record: logging.LogRecord) -> None:
 atexit.register(flush_log)  # it runs after the close of each client, and before the end of `logging`
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_records.clear)
+    os.register_at_fork(after_in_child=_calls.clear)

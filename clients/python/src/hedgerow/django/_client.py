@@ -85,7 +85,8 @@ def queue_call_using[Actor, **P, Result](
     except ProgrammingError as error:
         if getattr(getattr(error.__cause__, "diag", None), "sqlstate", None) not in _UNCALLABLE_FUNCTION:
             raise
-        flag = shlex.join(["--inbox", f"{prefix}={connection.settings_dict['USER'] or 'ROLE'}"])
+        role = connection.settings_dict["OPTIONS"].get("assume_role") or connection.connection.info.user
+        flag = shlex.join(["--inbox", f"{prefix}={role}"])
         fix = f"run `manage.py hedgerow dev`, or in production give the nodes this database and {flag}"
         raise ImproperlyConfigured(f"the database {alias!r} cannot call {function}: {fix}") from error
 

@@ -1,7 +1,8 @@
-"""The actors, cron jobs and tasks of the installed apps."""
+"""The actors, cron jobs and work under locks of the installed apps."""
 
 from collections.abc import Callable
 from importlib import import_module
+from types import ModuleType
 from typing import Any, TypedDict, Unpack
 from zoneinfo import ZoneInfo
 
@@ -32,7 +33,7 @@ class ScheduleOptions(TypedDict, total=False):
 
 
 schedules: _Registry = {}
-tasks: _Registry = {}
+locked_work: _Registry = {}
 
 
 def schedule[Job: Callable[[Run], object]](
@@ -42,11 +43,11 @@ def schedule[Job: Callable[[Run], object]](
     return _declaring(schedules, name, {"cron": cron, "time_zone": settings.TIME_ZONE, **options})
 
 
-def while_locked[Task: Callable[[Held], object]](
+def while_locked[Work: Callable[[Held], object]](
     name: str, *, lease: Seconds = DEFAULT_LEASE, label: str | None = None
-) -> Callable[[Task], Task]:
-    """Declares a task that one worker at a time runs, with the options of `Cluster.while_locked`."""
-    return _declaring(tasks, name, {"lease": lease, "label": label})
+) -> Callable[[Work], Work]:
+    """Declares work that one worker at a time runs, with the options of `Cluster.while_locked`."""
+    return _declaring(locked_work, name, {"lease": lease, "label": label})
 
 
 def _declaring(registry: _Registry, name: str, options: dict[str, Any]) -> Callable[[Any], Any]:
@@ -65,17 +66,14 @@ def _path_of(function: Any) -> str:
 
 
 def discover() -> dict[str, type]:
-    """Imports the modules `actors` and `jobs` of each installed app, and returns their actors by prefix.
-
-    An actor that such a module only imports is left out. It may be the declaration of another service's actor.
-    """
+    """Imports the modules `actors` and `jobs` of each installed app, and returns their actors by prefix."""
     actors = discover_task_actors()
     installed = apps.get_app_configs()
     names = [f"{app.name}.{end}" for app in installed for end in _MODULES if module_has_submodule(app.module, end)]
-    for name in names:
-        for kind in vars(import_module(name)).values():
+    for module in map(import_module, names):
+        for name, kind in vars(module).items():
             is_actor = issubclass(type(kind), type) and _DECLARATION in vars(kind)
-            if is_actor and f"{kind.__module__}.".startswith(f"{name}."):
+            if is_actor and _is_served(kind, name, module):
                 prefix = declaration_of(kind).prefix
                 if (first := actors.setdefault(prefix, kind)) is not kind:
                     problem = f"{_path_of(first)} and {_path_of(kind)} both have the prefix {prefix!r}"
@@ -83,3 +81,12 @@ def discover() -> dict[str, type]:
                 if declaration_of(kind).key_state._is_async:
                     raise ImproperlyConfigured(f"{_path_of(kind)} has async methods: a Django worker needs plain ones")
     return actors
+
+
+def _is_served(kind: type, name: str, module: ModuleType) -> bool:
+    """An imported actor may be the declaration of another service's actor, whose methods must not run here."""
+    if f"{kind.__module__}.".startswith(f"{module.__name__}."):
+        return True
+    if (exported := getattr(module, "__all__", None)) is not None:
+        return name in exported
+    return apps.get_containing_app_config(kind.__module__) is not None

@@ -1,6 +1,7 @@
 """A node on the project's database, for development and tests."""
 
 import os
+import re
 import tempfile
 from collections.abc import Generator
 from contextlib import contextmanager
@@ -30,13 +31,16 @@ def store_flags(connection: BaseDatabaseWrapper, schema: str) -> Generator[list[
 
 
 def _parameters_of(connection: BaseDatabaseWrapper) -> dict[str, str]:
-    """The parameters with which a node checks the server as the project's open connection has done."""
+    """The parameters with which a node checks the server and takes its role as the project's connection has done."""
     info = connection.connection.info
     resolved = info.get_parameters() if hasattr(info, "get_parameters") else info.dsn_parameters  # psycopg 3 or 2
     given = {"sslmode": "prefer", **connection.settings_dict["OPTIONS"], **resolved}
     parameters = {name: str(given[name]) for name in _PARAMETERS if given.get(name) is not None}
     if "hostaddr" not in connection.settings_dict["OPTIONS"]:
         parameters.pop("hostaddr", None)  # psycopg 3 adds the address that it has resolved
+    if role := connection.settings_dict["OPTIONS"].get("assume_role"):
+        escaped = re.sub(r"[\s\\]", r"\\\g<0>", role)
+        parameters["options"] = f"{parameters.get('options', '')} -c role={escaped}".lstrip()
     # A root makes a node check the name in every mode. libpq checks less, and ignores a root that is missing.
     mode, root = parameters["sslmode"], parameters.get("sslrootcert", "")
     if mode == "require" and os.path.isfile(root):

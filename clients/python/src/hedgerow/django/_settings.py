@@ -1,5 +1,6 @@
 """The setting `HEDGEROW`, and whether tests are running."""
 
+import inspect
 import multiprocessing
 import os
 import sys
@@ -12,6 +13,11 @@ from django.core.exceptions import ImproperlyConfigured
 
 from .._activities.limits import DEFAULT_ACTIVITY_GRACE
 from .._arguments import Seconds, seconds_of
+from .._cluster import connect
+
+_CLIENT_OPTIONS = tuple(inspect.getfullargspec(connect).kwonlyargs)
+_WORKER_OPTIONS = ("attach_timeout", "max_handler_threads", "activity_grace")
+"""The options of `attach` that the app leaves to the project. Other processes ignore them."""
 
 
 @dataclass(frozen=True)
@@ -35,7 +41,11 @@ class Settings:
 
     @property
     def client_options(self) -> dict[str, Any]:
-        return {"token": self.token, **self.options}
+        return {"token": self.token} | {name: self.options[name] for name in _CLIENT_OPTIONS if name in self.options}
+
+    @property
+    def worker_options(self) -> dict[str, Any]:
+        return {name: self.options[name] for name in _WORKER_OPTIONS if name in self.options}
 
 
 def read_settings() -> Settings:
@@ -45,6 +55,8 @@ def read_settings() -> Settings:
     if unknown := given.keys() - known:
         raise ImproperlyConfigured(f"the setting HEDGEROW has no key {min(unknown)!r}: use {', '.join(known)}")
     found = Settings(**{key.lower(): value for key, value in given.items()})
+    if unknown := set(found.options).difference(options := _CLIENT_OPTIONS + _WORKER_OPTIONS):
+        raise ImproperlyConfigured(f'HEDGEROW["OPTIONS"] has no option {min(unknown)!r}: use {", ".join(options)}')
     if type(found.threads) is not int or found.threads < 1:
         raise ImproperlyConfigured(f'HEDGEROW["THREADS"] is {found.threads!r}: give an integer from 1')
     try:

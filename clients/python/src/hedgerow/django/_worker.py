@@ -1,4 +1,4 @@
-"""A worker: runs the declared actors, cron jobs and tasks, with database connections as in a request."""
+"""A worker: runs the declared actors, cron jobs and work under locks, with database connections as in a request."""
 
 import os
 from collections.abc import Generator, Mapping, Sequence
@@ -9,7 +9,7 @@ from .._actors.declaration import declaration_of
 from .._attach.cluster import attach
 from .._cluster import Cluster, connect
 from ._client import worker_clients
-from ._declarations import schedules, tasks
+from ._declarations import locked_work, schedules
 from ._request import as_request
 from ._settings import read_settings
 
@@ -29,14 +29,10 @@ def running_worker(
             for activity in declaration_of(kind).key_state._activities.values():
                 # Each attempt may keep a connection, and the usual 100 would take all that PostgreSQL has.
                 activity.default_max_concurrent = found.threads
-        client = attach(
-            address,
-            actors=actors.values(),
-            activity_grace=found.activity_grace if is_production else _SHORT_GRACE,
-            max_handler_threads=found.threads,
-            handler_context=as_request,
-            **options,
-        )
+        own = {"activity_grace": found.activity_grace, "max_handler_threads": found.threads, **found.worker_options}
+        if not is_production:
+            own["activity_grace"] = _SHORT_GRACE
+        client = attach(address, actors=actors.values(), handler_context=as_request, **own, **options)
         client._async._process.expect_unstoppable_steps()
     else:
         client = connect(address, **options)
@@ -45,8 +41,8 @@ def running_worker(
         with client:
             for name, (job, job_options) in schedules.items():
                 client.schedule(name, job=as_request()(job), **job_options)
-            for name, (task, task_options) in tasks.items():
-                client.while_locked(name, as_request()(task), **task_options)
+            for name, (work, lock_options) in locked_work.items():
+                client.while_locked(name, as_request()(work), **lock_options)
             yield client
     finally:
         del worker_clients[os.getpid()]

@@ -2,10 +2,11 @@
 
 from django.apps import AppConfig
 
-from .._runtime import helper_threads
+from .._runtime import helper_threads, program_failure
 from .._transport import wire_errors
 from ._request import as_request
 from ._settings import read_settings
+from .signals import _send_handler_failed
 
 
 class HedgerowConfig(AppConfig):
@@ -16,3 +17,4 @@ class HedgerowConfig(AppConfig):
         read_settings()  # a wrong setting fails the start, not the first request
         wire_errors.dev_command = "manage.py hedgerow dev"
         helper_threads.program_context = as_request
+        program_failure.failure_observer = _send_handler_failed

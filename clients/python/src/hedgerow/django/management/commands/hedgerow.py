@@ -1,6 +1,7 @@
 """`manage.py hedgerow worker` and `manage.py hedgerow dev`."""
 
 import subprocess
+import threading
 from collections.abc import Generator, Mapping
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Any
@@ -13,47 +14,58 @@ from ...._actors.inbox_check import find_inbox_problem
 from ...._cluster import Cluster
 from ...._errors import HedgerowError, StoppedError, UnauthenticatedError
 from ....testing import _find_command
-from ..._declarations import discover, schedules, tasks
+from ..._declarations import discover, locked_work, schedules
 from ..._node import store_flags
-from ..._reloader import project_folder, run_with_reloads
+from ..._readiness import parse_address, serving_probe, wait_for_database, wait_for_nodes
+from ..._reloader import SourceWatcher, is_reloaded_child, project_folder, run_with_restarts
 from ..._settings import is_testing, read_settings
 from ..._worker import running_worker
 
 
 class Command(BaseCommand):
-    help = "Runs the actors, cron jobs and tasks of the installed apps."
+    help = "Runs the actors, cron jobs and other work of the installed apps."
 
     def add_arguments(self, parser: CommandParser) -> None:
         modes = "worker: call the nodes at HEDGEROW_SERVER; dev: also start a node, and restart after each edit"
         parser.add_argument("mode", choices=["worker", "dev"], help=modes)
         parser.add_argument("--noreload", action="store_true", help="do not restart after an edit")
+        probe = "respond to a readiness probe by HTTP, such as at :3000"
+        parser.add_argument("--ready-addr", metavar="[HOST]:PORT", help=probe)
 
-    def handle(self, *args: str, mode: str, noreload: bool, **options: Any) -> None:
+    def handle(self, *args: str, mode: str, noreload: bool, ready_addr: str | None, **options: Any) -> None:
         if is_testing():
             raise CommandError("a test must not run a worker of your cluster: use hedgerow.django.testing.NodeTestCase")
-        if mode == "dev" and not noreload:
-            run_with_reloads("--noreload")
+        reloads = mode == "dev" and not noreload
+        if reloads and not is_reloaded_child():
+            run_with_restarts()
             return
         found, actors = read_settings(), discover()
-        work: dict[str, Mapping[str, object]] = {"actors": actors, "cron jobs": schedules, "tasks": tasks}
+        work: dict[str, Mapping[str, object]] = {"actors": actors, "cron jobs": schedules, "locks": locked_work}
         names = "; ".join(f"{kind} {', '.join(each)}" for kind, each in work.items() if each)
         if mode == "worker" and not names:
             raise CommandError("the worker has no work: declare it in the actors.py or jobs.py of an installed app")
+        watcher = SourceWatcher() if reloads else None
         try:
             with suppress(StoppedError, KeyboardInterrupt), ExitStack() as stack:  # a signal may interrupt the start
+                ready = _start_probe(stack, ready_addr)
                 if mode == "dev":
                     stack.enter_context(self._running_node(actors))
+                else:
+                    wait_for_database(self._warn)
                 connections.close_all()
                 worker = running_worker(
                     found.addresses,
                     actors,
                     is_production=mode == "worker",
-                    close_on_signal=True,
-                    **found.client_options,
+                    **found.client_options | {"close_on_signal": True},
                 )
                 client = stack.enter_context(worker)
+                wait_for_nodes(client, self._warn)
                 self._check_inbox(client, list(actors))
+                ready.set()
                 self._say(f"The worker runs {names or 'nothing yet: add actors.py or jobs.py to an installed app'}.")
+                if watcher is not None:
+                    watcher.exit_after_edit(client._closed)
                 client.wait_closed()
         except UnauthenticatedError as error:
             raise CommandError('the nodes need a valid token: set HEDGEROW_TOKEN or HEDGEROW["TOKEN"]') from error
@@ -98,8 +110,21 @@ class Command(BaseCommand):
             except (HedgerowError, DatabaseError) as error:
                 problem = f"cannot check that the nodes use the project's database: {error}"
             if problem:
-                self.stderr.write(f"Warning: {problem}")
+                self._warn(problem)
+
+    def _warn(self, problem: str) -> None:
+        self.stderr.write(f"Warning: {problem}")
 
     def _say(self, line: str) -> None:
         self.stdout.write(line)
         self.stdout.flush()
+
+
+def _start_probe(stack: ExitStack, address: str | None) -> threading.Event:
+    """Returns the event that makes the probe pass."""
+    try:
+        return threading.Event() if address is None else stack.enter_context(serving_probe(parse_address(address)))
+    except ValueError as error:
+        raise CommandError(error) from None
+    except OSError as error:
+        raise CommandError(f"cannot listen at {address} ({error.strerror}): give another --ready-addr") from None

@@ -35,8 +35,9 @@ test("reference/errors.md says for each code whether the call took effect, as th
   }
 });
 
-test("reference/errors.md lists each reason with its codes", () => {
-  const rows = [...text.matchAll(/^\| `(\w+)` +\| (`[\w`, ]+`) +\|/gm)];
+test("proto/README.md lists each reason with its codes", async () => {
+  const page = await Bun.file(join(import.meta.dir, "../../../proto/README.md")).text();
+  const rows = [...page.matchAll(/^\| `(\w+)` +\| (`[\w`, ]+`) +\|/gm)];
   const listed = rows.map(([, reason, codes = ""]) => [reason, codes.match(/\w+/g)]);
   expect(Object.fromEntries(listed)).toEqual(ERROR_REASONS);
 });

@@ -8,6 +8,7 @@ import type { Process } from "../../../kit/cli/process-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { APP_TESTS, addAppTests } from "../django/app-tests.ts";
+import { FAILURES, reportsOf } from "../django/failures.ts";
 import { commandOf, outputOf, Shop, stop, untilPrinted, untilShowing } from "../django/shop.ts";
 import { ROOT } from "../manual.ts";
 
@@ -221,6 +222,103 @@ describe.each([OLDEST, NEWEST])("Django $django", (version) => {
       expect(output).toContain(`${APP_TESTS + 7} passed`);
       expect(connections()).toBe(0);
     },
+  );
+});
+
+/** The guide's receiver, and a transport that prints each event. */
+const sentryTracker = (integrations: string) => `
+import json, logging, sys
+import sentry_sdk
+from django.dispatch import receiver
+from django.tasks.signals import task_finished
+from hedgerow.django.signals import handler_failed
+from sentry_sdk.integrations.logging import LoggingIntegration
+
+class Printer(sentry_sdk.Transport):
+    def capture_envelope(self, envelope):
+        if event := envelope.get_event():
+            crumbs = [each["message"] for each in event["breadcrumbs"]["values"] if each.get("category") == "mark"]
+            tags = [tag for tag, value in event.get("tags", {}).items() if value == "mark"]
+            found = {"error": event["exception"]["values"][-1]["value"], "tags": tags, "crumbs": crumbs}
+            print(f"report: {json.dumps(found)}\\n", end="")
+
+sentry_sdk.init("http://key@127.0.0.1:1/1", transport=Printer, integrations=[${integrations}])
+
+def mark(name):
+    sentry_sdk.set_tag(name, "mark")
+    sentry_sdk.add_breadcrumb(category="mark", message=name)
+
+@receiver([handler_failed, task_finished])
+def report_failure(**kwargs):
+    if error := sys.exception():
+        sentry_sdk.capture_exception(error)
+`;
+
+const FAILING_TASKS = `
+from django.tasks import task
+from .failing import fail_once
+
+@task
+def fail(name):
+    fail_once(name)
+
+@task
+async def afail(name):
+    fail_once(name)
+`;
+const ENQUEUE_TASKS = `from shop.tasks import afail, fail
+fail.enqueue("task 0"), fail.enqueue("task 1"), afail.enqueue("task 2")`;
+/** With one thread, each task follows another in it. */
+const TASK_SETTINGS = `
+TASKS = {"default": {"BACKEND": "hedgerow.django.tasks.Backend", "OPTIONS": {"LIMITS": {"default": 1}}}}
+`;
+
+describe("beside real libraries", () => {
+  test.each([
+    ["its defaults", ""],
+    ["events from the log too", "LoggingIntegration(event_level=logging.ERROR)"],
+  ])(
+    "Sentry with %s gets one event for each failure, with only its handler's tags and breadcrumbs",
+    async (_, integrations) => {
+      const shop = await Shop.create(await installDjango(NEWEST));
+      await shop.append("mysite/settings.py", TASK_SETTINGS);
+      await shop.append("shop/tasks.py", FAILING_TASKS);
+      const marks = [...FAILURES, "task 0", "task 1", "task 2"];
+      const tracker = sentryTracker(integrations);
+      type Report = { error: string; tags: string[]; crumbs: string[] };
+      const reports = await reportsOf<Report>(shop, tracker, marks.length + 1, ENQUEUE_TASKS);
+      expect(reports.toSorted((a, b) => (a.error < b.error ? -1 : 1))).toEqual([
+        ...marks.map((name) => ({ error: `'${name}'`, tags: [name], crumbs: [name] })),
+        { error: expect.stringContaining("not done"), tags: ["timeout"], crumbs: ["timeout"] },
+      ]);
+    },
+    TIMEOUT_MS,
+  );
+
+  test.each([OLDEST, NEWEST])(
+    "on Django $django, 500 steps with a cache open no more connections to Redis than there are threads",
+    async (version) => {
+      const shop = await Shop.create(await installDjango(version));
+      const port = freePort();
+      const server = shop.start(`redis-server --bind 127.0.0.1 --port ${port}`);
+      await untilPrinted(server, "Ready to accept connections");
+      const backend = "django.core.cache.backends.redis.RedisCache";
+      const cache = { BACKEND: backend, LOCATION: `redis://127.0.0.1:${port}` };
+      await shop.append("mysite/settings.py", `CACHES = ${JSON.stringify({ default: cache })}\n`);
+      await shop.addModule("billing.py");
+      await shop.append("shop/actors.py", "from .billing import Invoice\n");
+      const dev = shop.start(`${commandOf("develop")} --noreload`);
+      await untilPrinted(dev, "The worker runs");
+      await shop.shell("from shop.billing import use_cache; use_cache(500)");
+      const info = await $`redis-cli -p ${port} info stats commandstats`.text();
+      expect(info).toContain("cmdstat_set:calls=500,");
+      const [threads, ownConnections] = [8, 1];
+      expect(Number(/total_connections_received:(\d+)/.exec(info)?.[1])).toBeLessThanOrEqual(
+        threads + ownConnections,
+      );
+      expect(await stop(dev)).toBe(0);
+    },
+    TIMEOUT_MS,
   );
 });
 

@@ -1,13 +1,16 @@
 """The fixtures. pytest imports this module in every run, so the client loads only at first use."""
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING
 
 import pytest
 
 if TYPE_CHECKING:
     from .testing import Node
+
+_DJANGO_TEST_RUNS = "hedgerow.django._test_runs"
+"""The module that the Django app loads."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -37,8 +40,16 @@ def hedgerow_worker(transactional_db: None) -> Iterator[Node]:
         yield node
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup() -> None:
-    """Each test of a Django project begins without offline actors."""
-    if (offline := sys.modules.get("hedgerow.django._offline")) is not None:
-        offline.offline_cluster.cache_clear()
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol() -> Generator[None, object, object]:
+    """Each test of a Django project begins without offline actors, and at the real time."""
+    if runs := sys.modules.get(_DJANGO_TEST_RUNS):
+        runs.reset_offline_cluster()
+    return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call() -> Generator[None]:
+    yield
+    if runs := sys.modules.get(_DJANGO_TEST_RUNS):
+        runs.raise_unexpected_failure()

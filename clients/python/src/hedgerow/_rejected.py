@@ -1,8 +1,10 @@
 """A handler's refusal of a message."""
 
 import re
+from typing import cast
 
 from ._arguments import check_type
+from ._django_values import LazyText, resolve_lazy_text
 from ._errors import Rejection
 
 _CODE = re.compile(r"[A-Za-z0-9_.-]{1,64}")
@@ -27,7 +29,8 @@ class Rejected(Exception):  # noqa: N818
         text: For people. It is cut to 500 characters.
     """
 
-    def __init__(self, code: str, text: str = "") -> None:
+    def __init__(self, code: str, text: str | LazyText = "") -> None:
+        code, text = resolve_lazy_text(code), cast(str, resolve_lazy_text(text))
         check_type(str, code=code, text=text)
         if not _CODE.fullmatch(code):
             fix = 'pass 1 to 64 letters, digits, "_", "-" and ".", such as "not_your_turn"'

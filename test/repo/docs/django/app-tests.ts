@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { atEnd } from "../../../kit/at-end.ts";
 import type { Shop } from "./shop.ts";
 
-/** Number of tests in the example and in test_app.py. */
-export const APP_TESTS = 35;
+/** Number of tests in the example and in the modules that `addAppTests` adds. */
+export const APP_TESTS = 49;
 
 const OTHER_ALIAS = `
 DATABASES["other"] = {**DATABASES["default"], "TEST": {"MIRROR": "default"}}
@@ -13,7 +13,9 @@ DATABASES["other"] = {**DATABASES["default"], "TEST": {"MIRROR": "default"}}
 /** Points HEDGEROW_SERVER and HEDGEROW_STORE at a listener. Returns a function that counts its connections. */
 export async function addAppTests(shop: Shop): Promise<() => number> {
   await shop.addModule("test_app.py");
-  await shop.append("shop/jobs.py", await Bun.file(join(import.meta.dir, "counter.py")).text());
+  await shop.addModule("test_production_rules.py");
+  for (const actor of ["counter.py", "probe.py"])
+    await shop.append("shop/jobs.py", await Bun.file(join(import.meta.dir, actor)).text());
   await shop.append("mysite/settings.py", OTHER_ALIAS);
   let connections = 0;
   const listener = Bun.listen({

@@ -87,6 +87,18 @@ shopTest(`${PAGE}, "shop": its tests and those of the helpers reach no cluster`,
   expect(connections()).toBeGreaterThan(0);
 });
 
+shopTest("a call is stored in a shell with Django's test environment", async (shop) => {
+  await shop.migrate(5);
+  await shop.startNode();
+  const setUp = "from django.test import utils; utils.setup_test_environment()";
+  const endedRun = `import unittest
+unittest.TestSuite([unittest.FunctionTestCase(print)]).run(unittest.TestResult())`;
+  shop.env.PYTEST_VERSION = "9"; // as in a server that a test starts
+  const count = `from hedgerow.django import cluster
+print("stored:", len(cluster.inspect_actor("holds/1", timeout=60).queued_calls))`;
+  expect(await shop.shell([setUp, endedRun, QUEUE_HOLD, count].join("\n"))).toContain("stored: 1");
+});
+
 shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`, async (shop) => {
   await shop.edit("shop/actors.py", "minutes=10", "seconds=0");
   await shop.migrate(5);

@@ -103,10 +103,11 @@ const connectTo = ({ env }: Shop) =>
   connect(`${env.HEDGEROW_SERVER}`, { token: env.HEDGEROW_TOKEN, timeoutMs: 60_000 });
 
 const PYTEST_FUNCTIONS = `
-import pytest
+import datetime, hedgerow, pytest
+from django.utils import timezone
 from hedgerow.django import cluster, get_actor, queue_call
-from hedgerow.django.testing import run_queued_calls
-from shop.jobs import Counter
+from hedgerow.django.testing import pass_time, run_queued_calls
+from shop.jobs import Counter, Probe, outages
 
 def expect_no_earlier_call():
     queue_call(Counter, 1, Counter.add, 1)
@@ -124,6 +125,17 @@ def test_with_a_node(hedgerow_worker, round):
 @pytest.mark.parametrize("round", [1, 2])
 def test_also_without_a_database(round):
     assert get_actor(Counter, 1).call(Counter.add, 1) == 1
+
+@pytest.mark.parametrize("round", [1, 2])
+def test_at_the_real_time(round):
+    assert timezone.now() <= datetime.datetime.now(datetime.UTC)
+    pass_time(3600)
+
+@pytest.mark.xfail(strict=True, raises=hedgerow.HandlerFailedError)
+def test_a_failure_that_no_call_raises():
+    outages[:] = [NameError()]
+    get_actor(Probe, 1).call(Probe.remind, 0)
+    get_actor(Probe, 1).call(Probe.note, "after the alarm")
 
 def test_the_fixture_is_the_node(hedgerow_worker):
     cluster.put("a", "b")
@@ -217,9 +229,10 @@ describe.each([OLDEST, NEWEST])("Django $django", (version) => {
       await shop.append("mysite/settings.py", 'DATABASES["default"]["OPTIONS"] = {"pool": True}\n');
       const connections = await addAppTests(shop);
       await shop.append("shop/test_functions.py", PYTEST_FUNCTIONS);
-      const files = "shop/tests.py shop/test_app.py shop/test_functions.py";
+      const files =
+        "shop/tests.py shop/test_app.py shop/test_production_rules.py shop/test_functions.py";
       const output = await shop.run(`pytest --ds mysite.settings --reuse-db -n 2 ${files}`);
-      expect(output).toContain(`${APP_TESTS + 7} passed`);
+      expect(output).toContain(`${APP_TESTS + 9} passed, 1 xfailed`);
       expect(connections()).toBe(0);
     },
   );

@@ -57,7 +57,7 @@ class OfflineAttempts:
             if due is not None and due[0] <= min(end, alarm.time if alarm else end):
                 key.time, name = max(key.time, due[0]), due[1].declared.name
                 budget.spend(f"the activity {name!r} of {key._key!r}", key.time)
-                with key._logging_failure(name, logged, "activity"):
+                with key._logging_failure(name, logged, "activity", due[1].id):
                     await self.run(due[1].id)
             elif alarm is not None and alarm.time <= end:
                 budget.spend(f"an alarm of {key._key!r}", max(alarm.time, key.time))

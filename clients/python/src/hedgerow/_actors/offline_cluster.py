@@ -79,8 +79,11 @@ class OfflineCluster:
         if key not in self._actors:
             if (prefix := self._prefix_of(key)) is None:
                 raise HedgerowError("no_handler", self._no_handler_text(key))
-            self._actors[key] = OfflineActor(self._kinds[prefix], key.removeprefix(prefix), node=self, time=self._time)
+            self._actors[key] = self._new_actor(self._kinds[prefix], key.removeprefix(prefix))
         return self._actors[key]
+
+    def _new_actor(self, kind: type, id: str) -> OfflineActor[Any]:
+        return OfflineActor(kind, id, node=self, time=self._time)
 
     def _due_work(self, with_activities: bool) -> Iterator[tuple[datetime, str, str]]:
         """The time, the key and the kind of each pending alarm, and of each actor's next activity."""

@@ -109,6 +109,16 @@ class LoopThread:
             raise closed_error()
         return tasks[0].result()
 
+    async def run_async[Result](self, call: Coroutine[Any, Any, Result]) -> Result:
+        """Awaits the result on a loop of the program, without a thread. Canceling the caller cancels the call."""
+        loop = self._loop_for(call)
+        with self._lock:
+            if not self._accepts_calls:
+                call.close()
+                raise closed_error()
+            result = asyncio.run_coroutine_threadsafe(call, loop)
+        return await asyncio.wrap_future(result)
+
     def run_function[Result](self, function: Callable[[], Result]) -> Result:
         """Calls a plain function on the loop, and waits for the result."""
 

@@ -12,6 +12,7 @@ from itertools import chain
 from types import NoneType
 from typing import Any, Self
 
+from .._django_values import is_choices_class, plain_value
 from .alterations import Alteration, replaced_member
 from .field_gaps import FieldGaps
 
@@ -161,7 +162,7 @@ class ScalarConverter(Converter):
         return value
 
     def encode(self, value: Any, encoding: Encoding) -> Any:
-        tree = self._convert(value)
+        tree = self._convert(value if type(value) in SCALARS else plain_value(value))
         if type(tree) in SCALARS:
             encoding.may_differ |= type(tree) is not self._kind  # an integer too large to convert to a float exactly
             return tree
@@ -211,7 +212,10 @@ class ChoiceConverter(Converter):
         return self._look_up(self._values, tree)
 
     def encode(self, value: Any, encoding: Encoding) -> Any:
-        return self._look_up(self._trees, value)
+        try:
+            return self._look_up(self._trees, value)
+        except MisfitError:
+            return self._look_up(self._trees, plain_value(value))
 
     def _look_up(self, choices: dict[tuple[type, object], object], given: object) -> object:
         try:
@@ -253,6 +257,8 @@ class ParsedConverter(Converter):
         if isinstance(value, self._kind) and self._parse(self._dump(value)) == value:
             encoding.may_differ = True
             return self._dump(value)
+        if is_choices_class(self._kind) and type(value) in self.json_types:  # a model's field has the plain value
+            return self._dump(self.decode(value, Decoding()))
         raise self.misfit_error(value)
 
 
@@ -446,6 +452,8 @@ class AnyConverter(Converter):
             return container.encode(value, encoding)
         if type(value) in SCALARS:
             return value
+        if type(plain := plain_value(value)) in SCALARS:
+            return plain
         raise self.misfit_error(value)
 
     def decode_flat(self, trees: Collection[Any]) -> list[Any] | None:

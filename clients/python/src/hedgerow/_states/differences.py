@@ -11,6 +11,7 @@ from functools import cached_property
 from itertools import chain
 from typing import Any, Literal, NamedTuple
 
+from .._django_values import plain_value
 from .bulk_comparison import are_surely_same, has_zone
 from .converters import SCALARS, Converter, Decoding, Encoding, MisfitError, is_model
 from .json_text import Path
@@ -123,9 +124,10 @@ def _is_same_class(value: object, copy: object) -> bool:
     """Whether the copy's class counts as the same as the value's.
 
     As in JSON, int and float count as the same. So do the real datetime and the class with which a fake clock such as
-    freezegun replaces it. That class is recognized by accepting real datetimes in `isinstance`.
+    freezegun replaces it. That class is recognized by accepting real datetimes in `isinstance`. Django's lazy
+    texts and choices count as their plain values.
     """
-    kinds = {type(value), type(copy)}
+    kinds = {type(plain_value(value)), type(plain_value(copy))}
     return len(kinds) == 1 or kinds == {int, float} or (isinstance(value, date) and isinstance(copy, type(value)))
 
 

@@ -2,11 +2,13 @@
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import datetime, time
 from functools import reduce
 from operator import getitem
-from typing import Any
+from typing import Any, cast
 
+from .._django_values import resolve_lazy_text
 from .abstract_containers import AbstractContainers
 from .alterations import (
     Alteration,
@@ -96,9 +98,18 @@ class ModelConverter(RecordConverter):
 def _json_of(model: Any, fields: set[str] | None = None) -> str | None:
     """Returns the JSON of the model, or only of its `fields`. Returns None if pydantic cannot serialize a value."""
     try:
-        text: str = model.model_dump_json(include=fields, by_alias=True, round_trip=True, warnings=False)
+        return cast(str, model.model_dump_json(include=fields, by_alias=True, round_trip=True, warnings=False))
     except ValueError:
-        return None
+        pass
+    with suppress(ValueError, TypeError):  # pydantic before 2.11 has no fallback
+        options = {"by_alias": True, "round_trip": True, "warnings": False, "fallback": _text_of_lazy}
+        return cast(str, model.model_dump_json(include=fields, **options))
+    return None
+
+
+def _text_of_lazy(value: object) -> object:
+    if (text := resolve_lazy_text(value)) is value:
+        raise ValueError("the value has no JSON")
     return text
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import threading
-from collections.abc import Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from typing import Any, cast, overload
@@ -30,6 +30,16 @@ _MAX_DELAY = 100 * 365 * 86_400
 
 type _Trigger = bytes | pb.ActivityEnd | None
 """The cause of a step: a message, the end of an activity, or None for an alarm."""
+
+
+class OfflineClock:
+    """The time of one offline key, or of several that share it."""
+
+    time: datetime | None = None
+    """None while it follows the real clock."""
+
+    def move_to(self, time: datetime) -> None:
+        self.time = time
 
 
 class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event]:
@@ -73,7 +83,9 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
         self._alarms = OfflineAlarms({name: each._alarm_policy for name, each in key_state._alarms.items()})
         self._activities = OfflineActivities(key, key_state._activities)
         self._turn = threading.Lock()
-        self._time: datetime | None = None
+        self._clock = OfflineClock()
+        self._on_failure: Callable[[str, BaseException], None] | None = None
+        """Gets the title and the error of each failed attempt that no call raises, in place of the log."""
         self._is_time_set = False
         if time is not None:
             self.time = time
@@ -85,12 +97,13 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
         Example:
             key.time += timedelta(hours=1)
         """
-        return self._time or datetime.now(UTC)
+        return self._clock.time or datetime.now(UTC)
 
     @time.setter
     def time(self, time: datetime) -> None:
         check_aware(time=time)
-        self._time, self._is_time_set = time.astimezone(UTC), True
+        self._clock.move_to(time.astimezone(UTC))
+        self._is_time_set = True
 
     @property
     def state(self) -> State | None:
@@ -181,12 +194,19 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
                 await self._run_async(None, name)
 
     @contextmanager
-    def _logging_failure(self, name: str, logged: set[str], noun: str = "alarm") -> Iterator[None]:
-        """Catches an attempt's `HandlerFailedError`, and logs it unless the same failure is already in `logged`."""
+    def _logging_failure(self, name: str, logged: set[str], noun: str = "alarm", id: str = "") -> Iterator[None]:
+        """Catches an attempt's `HandlerFailedError`, and logs it unless the same failure is already in `logged`.
+
+        `id` is that of an activity whose attempt runs. If its `failed` has taken its rejection, it has not failed.
+        """
         try:
             yield
         except HandlerFailedError as error:
-            if (failure := f"{name} {error.message}") not in logged:
+            cause = error.__cause__ or error
+            if self._on_failure is not None:
+                if not (id and rejection_of(cause) and id not in self._activities.pending):
+                    self._on_failure(f"the {noun} {name}".rstrip() + f" of {self._key!r}", cause)
+            elif (failure := f"{name} {error.message}") not in logged:
                 logged.add(failure)
                 what = f"the due {noun} {name}".rstrip()
                 logger.warning("%s of %r has failed: %s", what, self._key, error.message, exc_info=error.__cause__)
@@ -277,7 +297,7 @@ class OfflineKey[State, Event: threading.Event | asyncio.Event = threading.Event
         if firing is not None:
             attempt, name = firing.attempts + 1, firing.name
             if firing.time > self.time:
-                self._time = firing.time
+                self._clock.move_to(firing.time)
         times = {each.name: each.shown_time for each in self._alarms.pending.values() if each is not firing}
         alarm_time = times.pop(PLAIN_ALARM, None)
         message, end = (b"", data) if isinstance(data, pb.ActivityEnd) else (data, None)

@@ -1,9 +1,7 @@
-"""The setting `HEDGEROW`, and whether tests are running."""
+"""The setting `HEDGEROW`."""
 
 import inspect
-import multiprocessing
 import os
-import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from typing import Any
@@ -66,10 +64,3 @@ def read_settings() -> Settings:
     if "DATABASE" in given and found.database not in settings.DATABASES:
         raise ImproperlyConfigured(f'HEDGEROW["DATABASE"] is {found.database!r}: give an alias of DATABASES')
     return found
-
-
-def is_testing() -> bool:
-    """Whether a test runner has set up Django's test environment, which also keeps emails from being sent."""
-    test_state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
-    # The server of `ChannelsLiveServerTestCase` has no such environment where Python starts it without a fork.
-    return hasattr(test_state, "saved_data") or type(multiprocessing.current_process()).__name__ == "DaphneProcess"

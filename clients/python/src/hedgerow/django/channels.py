@@ -4,7 +4,8 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from ..channels import GAP_GROUP, HedgerowChannelLayer
-from ._settings import is_testing, read_settings
+from ._settings import read_settings
+from ._test_runs import is_testing
 
 __all__ = ["GAP_GROUP", "ChannelLayer"]
 

@@ -1,9 +1,8 @@
 """Helpers for tests. In a plain `TestCase`, queued calls are only recorded, and actors run without a node."""
 
 import os
-import time
 from collections.abc import Generator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 
 from django.db import connections
 from django.test import TransactionTestCase
@@ -13,45 +12,46 @@ from .._arguments import Seconds
 from ..testing import Node, OfflineActor, start_node
 from ._client import Id, _text_of, worker_clients
 from ._declarations import discover
+from ._due_work import inbox_rows, wait_for_due_work
 from ._node import store_flags
 from ._offline import offline_cluster
 from ._settings import read_settings
 from ._worker import running_worker
 
-__all__ = ["NodeTestCase", "offline_actor", "pass_time", "queued_calls", "run_queued_calls", "run_tasks"]
-
-_QUEUE_TIMEOUT = 60
-"""Seconds for which a test waits for its worker."""
+__all__ = [
+    "NodeTestCase",
+    "expect_failures",
+    "offline_actor",
+    "pass_time",
+    "queued_calls",
+    "run_queued_calls",
+    "run_tasks",
+]
 
 
 def queued_calls() -> list[QueuedCall]:
     """Returns the calls that the test has queued and not run, in their order, as `hedgerow.queued_call` gives them."""
     if os.getpid() in worker_clients:
-        return [QueuedCall(key, message) for key, message, _ in _inbox_rows()]
+        return [QueuedCall(key, message) for key, message, _ in inbox_rows()]
     return [each.call for each in offline_cluster().waiting()]
 
 
-def run_queued_calls() -> None:
-    """Runs the queued calls and the due alarms. Raises if a call fails or is rejected.
+def run_queued_calls(*, run_activities: bool = False) -> None:
+    """Runs the queued calls and the due alarms, and with `run_activities` the due activities. Raises if one fails.
 
-    With a node, it waits until the worker has run the calls. Alarms and activities then run by themselves.
+    With a node, it waits until the worker has run them, and raises each alarm's or activity's failure once.
     """
-    if os.getpid() not in worker_clients:
-        return offline_cluster().pass_time(0)
-    deadline = time.monotonic() + _QUEUE_TIMEOUT
-    while rows := _inbox_rows():
-        for key, message, error in rows:
-            if error is not None or time.monotonic() > deadline:
-                raise AssertionError(f"the call {message} of {key!r} has not run: {error or 'was it committed?'}")
-        time.sleep(0.02)
-    return None
+    if client := worker_clients.get(os.getpid()):
+        wait_for_due_work(client, with_activities=run_activities)
+    else:
+        offline_cluster().pass_time(0, run_activities=run_activities)
 
 
 def pass_time(delay: Seconds, *, run_activities: bool = False) -> None:
-    """Runs the queued calls, and moves the actors' clock without waiting. Each alarm fires at its own time.
+    """Runs the queued calls, and moves `step.time` and `timezone.now()` without waiting, until the test ends.
 
-    An alarm's failure is logged, and the alarm is retried. `timezone.now()` does not change. Activities wait,
-    unless `run_activities` runs them in the same way.
+    Each alarm fires at its own time. Activities wait, unless `run_activities` runs them in the same way. The first
+    failure raises `HandlerFailedError`, unless `expect_failures` expects it.
     """
     if os.getpid() in worker_clients:
         raise RuntimeError("a real node follows the real time: fire the alarm with the node's ring_alarm")
@@ -60,9 +60,21 @@ def pass_time(delay: Seconds, *, run_activities: bool = False) -> None:
 
 def run_tasks() -> None:
     """Runs the enqueued tasks that are due, and those that they enqueue. `pass_time` makes later ones due."""
+    run_queued_calls(run_activities=True)
+
+
+def expect_failures(*kinds: type[Exception]) -> AbstractContextManager[list[BaseException]]:
+    """In its block, queued calls, alarms and activities may fail with these errors, and are retried as in production.
+
+    It yields the list of those errors, and raises AssertionError if there was none. Without `kinds` any error counts.
+
+    Example:
+        with expect_failures(ConnectionError) as failures:
+            pass_time(timedelta(minutes=10), run_activities=True)
+    """
     if os.getpid() in worker_clients:
-        return run_queued_calls()
-    return offline_cluster().pass_time(0, run_activities=True)
+        raise RuntimeError("a real node retries by itself: expect the error of run_queued_calls, as with assertRaises")
+    return offline_cluster().failures.expecting(kinds or (Exception,))
 
 
 def offline_actor[Actor](actor_type: type[Actor], id: Id) -> OfflineActor[Actor]:
@@ -107,14 +119,3 @@ def _drop_schema() -> None:
             fix = 'set HEDGEROW["SCHEMA"] to another one in tests'
             raise RuntimeError(f"a test node erases its schema, and {found.schema!r} may have your tables: {fix}")
         cursor.execute(f"DROP SCHEMA IF EXISTS {connection.ops.quote_name(found.schema)} CASCADE")
-
-
-def _inbox_rows() -> list[tuple[str, str, str | None]]:
-    found = read_settings()
-    connection = connections[found.database]
-    if connection.vendor != "postgresql" or not discover():
-        return []
-    with connection.cursor() as cursor:
-        inbox = f"{connection.ops.quote_name(found.schema)}.logtable_inbox"
-        cursor.execute(f"SELECT key, message, error FROM {inbox} ORDER BY seq")
-        return list(cursor.fetchall())

@@ -18,7 +18,8 @@ from ..._declarations import discover, locked_work, schedules
 from ..._node import store_flags
 from ..._readiness import parse_address, serving_probe, wait_for_database, wait_for_nodes
 from ..._reloader import SourceWatcher, is_reloaded_child, project_folder, run_with_restarts
-from ..._settings import is_testing, read_settings
+from ..._settings import read_settings
+from ..._test_runs import is_testing
 from ..._worker import running_worker
 
 

@@ -18,6 +18,8 @@ const (
 	actorCallPace = time.Millisecond
 	// Timeout of the CancelWait for a call in a batch.
 	cancelCallTimeout = time.Second
+	// Timeout of the empty batch. No call waits for it.
+	probeTimeout = 5 * time.Second
 	// Maximum requests of CancelWait in flight for one batch. If one context ends all its calls, the batch is aborted before
 	// more can leave.
 	maxBatchCancellations = 4
@@ -77,13 +79,23 @@ func (b *batch) cancelAtNode(call *waitingCall) {
 	})
 }
 
-// noteActorResult learns from a result whether the address carries actors' calls in batches. A node of 0.11.0 does not.
-func (q *callQueue) noteActorResult(result *pb.BatchedResult) {
-	if result.GetSendAlone() {
-		q.stopBatches()
-	} else {
-		q.hasServedBatch.Store(true)
-	}
+// probe lets calls go singly until the address has served an empty batch. A proxy's 404 may mean that it lacks the path,
+// or that the node has failed after the request. So no batch with actors' calls can find out whether the path exists.
+// The caller holds mu.
+func (q *callQueue) probe(token string, now time.Time) {
+	q.refusedUntil = now.Add(refusalTime)
+	q.client.background.spawn(func() {
+		ctx, cancel := context.WithTimeout(withToken(q.client.closed, token), probeTimeout)
+		defer cancel()
+		for _, err := range q.send(ctx, nil) {
+			if err != nil {
+				return
+			}
+		}
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.refusedUntil, q.isProbed = time.Time{}, true
+	})
 }
 
 // mayFollowForwarding reports whether a proxy's status is one that nginx also sends after it has forwarded the request.

@@ -145,7 +145,7 @@ func (b *batch) failPending(err error) {
 	failure := q.endpoint.failure(b.ctx, err)
 	// After a first result the node has started all calls, so no error proves that a call had no effect.
 	hasStarted := int(b.pending.Load()) < len(b.calls)
-	mayHaveForwarded := q.hasServedBatch.Load() && failure.mayFollowForwarding()
+	mayHaveForwarded := q.isForActors && failure.mayFollowForwarding()
 	if !hasStarted && !mayHaveForwarded && failure.refusesSharing() {
 		q.stopBatches()
 		b.deliverToPending(func() callResult { return callResult{sendAlone: true} })
@@ -190,8 +190,8 @@ func (b *batch) receive() error {
 			if result.Index >= uint32(len(b.calls)) || b.calls[result.Index] == nil {
 				return errors.New("a result belongs to no call")
 			}
-			if b.queue.isForActors {
-				b.queue.noteActorResult(result)
+			if b.queue.isForActors && result.GetSendAlone() { // a node of 0.11.0 carries no actor's call
+				b.queue.stopBatches()
 			}
 			b.deliver(int(result.Index), b.resultOf(result))
 		}

@@ -105,6 +105,8 @@ func testBusyActors(t *testing.T, ownedProblem string, flags ...string) {
 	processProxy, callerProxy := newNodeProxy(t, urls[0]), startProxy(t, urls[0])
 	process.Store(attach(t, processProxy.URL, hedgerow.AttachConfig{Actors: hedgerow.Actors{pureQuotaHandlers(&process), plain}}))
 	cluster := connect(t, hedgerow.Config{Addresses: []string{callerProxy.url}})
+	expectNoErrors(t, together(t, cluster, 2, func(int) error { return errOf(useQuota.Call(ctx, plainQuotas.At(cluster, "cold"), true)) }))
+	until(t, "the empty batch is served", cluster.SharesActorCalls)
 
 	// useUntil makes rounds of concurrent calls until a chain is the wanted one, and returns all chains.
 	useUntil := func(t *testing.T, actor hedgerow.ActorHandle[quota], isWanted func([]*pb.ChainedResult) bool) (chains [][]*pb.ChainedResult) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
@@ -37,8 +36,6 @@ type callQueue struct {
 	loneLimit callLimit
 	// Whether the calls are those of actors. Only the newest request then holds back the queue, for lateAfter under any load.
 	isForActors bool
-	// Whether a batch of actors' calls has brought a result.
-	hasServedBatch atomic.Bool
 
 	mu    sync.Mutex
 	calls []*waitingCall
@@ -50,6 +47,8 @@ type callQueue struct {
 	waiterSlot slot
 	// Until this time all calls go alone, since the address has refused a batch.
 	refusedUntil time.Time
+	// Whether the address has served an empty batch since its last refusal. Only actors' calls need that.
+	isProbed bool
 	// Runs flush when a request becomes late.
 	timer *time.Timer
 }
@@ -176,7 +175,7 @@ func (q *callQueue) free(taken takenSlot) {
 func (q *callQueue) stopBatches() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.refusedUntil = time.Now().Add(refusalTime)
+	q.refusedUntil, q.isProbed = time.Now().Add(refusalTime), false
 	q.flush()
 }
 
@@ -286,6 +285,13 @@ func (q *callQueue) sendCalls(calls []*waitingCall, free *slot, now time.Time) {
 			calls[0].result <- callResult{sendAlone: true, slot: taken}
 			return
 		}
+	}
+	if q.isForActors && !q.isProbed && len(calls) > 0 {
+		q.probe(calls[0].token, now)
+		for _, call := range calls {
+			call.result <- callResult{sendAlone: true}
+		}
+		return
 	}
 	for len(calls) > 0 {
 		var next *batch

@@ -32,6 +32,12 @@ func (c *Client) QueuedCalls() (count int) {
 	return count
 }
 
+// SharesActorCalls reports whether an address has served the empty batch.
+func (c *Client) SharesActorCalls() (isProbed bool) {
+	c.eachQueue(func(q *callQueue) { isProbed = isProbed || q.isProbed })
+	return isProbed
+}
+
 func ShardOf(key string, shards uint32) uint32 { return uint32(shardOf(key, shards)) }
 
 // Suspend lets the time of all grants pass while no timer is due, as a suspend of the machine does.

@@ -186,6 +186,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "actorCallPace",
     },
     {
+      what: "timeout of the empty batch before the first batch of actors' calls",
+      ms: 5_000,
+      why: "No call waits for it, and a slow response should not cost a minute without batches.",
+      typescript: "batch-probe.ts PROBE_TIMEOUT_MS",
+      python: "_transport/actor_queue.py _PROBE_TIMEOUT",
+      go: "probeTimeout",
+    },
+    {
       what: "maximum calls of a batch",
       count: 256,
       why: "The cost of the request is then negligible, and one failure hits few calls.",

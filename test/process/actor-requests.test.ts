@@ -1,14 +1,15 @@
 // Concurrent calls of actors share requests to a real node.
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { join } from "node:path";
 import { actor, attach, connect, method } from "../../src/client/node.ts";
+import * as batchProbe from "../../src/client/transport/sharing/batch-probe.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { RealProxy } from "../interop/proxy-kit.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { serve } from "../kit/cli/serve-kit.ts";
 import { LAST_RELEASE } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
-import { RecordingProxy } from "../unit/client/sharing/recording-proxy.ts";
+import { isBatch, RecordingProxy } from "../unit/client/sharing/recording-proxy.ts";
 import { atOnce, CALLS, outcomeOf, startAll } from "../unit/client/sharing/sharing-kit.ts";
 
 setDefaultTimeout(120_000);
@@ -30,7 +31,7 @@ async function start(flags: readonly string[] = [], program?: readonly string[])
   const Counter = actor({ prefix: "counters/", initial: { count: 0 }, methods });
   const worker = await attach(node.url, { actors: [Counter], logger: silentLogger });
   atEnd(() => worker.close());
-  const clientOf = (url: string) => {
+  const coldClientOf = (url: string) => {
     let gate: Promise<void> | undefined;
     let arrived = 0;
     const token = async () => {
@@ -55,9 +56,19 @@ async function start(flags: readonly string[] = [], program?: readonly string[])
     };
     return { cluster, counter, together };
   };
+  /** A client whose empty batch was served, so its next calls share a request. */
+  const clientOf = async (url: string) => {
+    using probes = spyOn(batchProbe, "probeBatches");
+    const client = coldClientOf(url);
+    await Promise.all(await client.together(() => startAll(() => client.counter("cold").add(), 2)));
+    expect(await probes.mock.results[0]?.value).toBe(true);
+    return client;
+  };
   const proxy = new RecordingProxy(node.url);
-  const client = clientOf(proxy.url);
-  return { ...client, node, proxy, clientOf, signals, finish: () => finished.resolve() };
+  const client = await clientOf(proxy.url);
+  proxy.requests = [];
+  const finish = () => finished.resolve();
+  return { ...client, node, proxy, clientOf, coldClientOf, signals, finish };
 }
 
 test("a slow call delays no other key's reply in its request, also behind nginx and HAProxy", async () => {
@@ -71,7 +82,7 @@ test("a slow call delays no other key's reply in its request, also behind nginx 
   }
   const slow: unknown[] = [];
   for (const [i, url] of urls.entries()) {
-    const { counter, together } = clientOf(url);
+    const { counter, together } = await clientOf(url);
     const [waiting, fast] = await together<unknown>(() => [
       counter(`slow ${i}`).wait(),
       counter("fast").add(),
@@ -125,6 +136,20 @@ test("if a batch's response is lost, each call has run once, and only the one wi
   ]);
   expect(await Promise.all(calls)).toEqual(["outcome_unknown", "ok"]);
   expect(await atOnce((i) => counter(i).add(), 2)).toEqual([2, 2]);
+});
+
+test("behind a proxy that forwards each batch and then responds with 404, each call runs once", async () => {
+  const { coldClientOf, proxy } = await start();
+  proxy.fault = async (request, forward) => {
+    if (!isBatch(request)) return undefined;
+    await (await forward()).bytes();
+    return new Response("no such page", { status: 404 });
+  };
+  const { counter, together } = coldClientOf(proxy.url);
+  for (const count of [1, 2]) {
+    const calls = await together(() => startAll((i) => counter(i).add(), 2));
+    expect(await Promise.all(calls)).toEqual([count, count]);
+  }
 });
 
 test("at a node of the last release concurrent calls run once, and after one batch they go singly", async () => {

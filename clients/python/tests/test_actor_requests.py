@@ -11,6 +11,7 @@ from nodes import LONG, Node, connect, connect_async, until
 from recording_proxy import recording_proxy
 
 import hedgerow
+from hedgerow._transport.actor_queue import ActorQueue
 
 LARGE = 600_000
 held: dict[str, threading.Event] = {}
@@ -32,9 +33,25 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         yield node
 
 
+async def await_sharing(cluster: hedgerow.AsyncCluster) -> None:
+    """The first concurrent calls go singly, and cause the empty batch."""
+    await asyncio.gather(*(cluster.send_to_owner("echo/cold", "") for _ in range(3)))
+    await eventually(lambda: actor_queue_of(cluster)._is_probed)
+
+
+def actor_queue_of(cluster: hedgerow.AsyncCluster | hedgerow.Cluster) -> ActorQueue:
+    shared = cluster._calls.connection._shared
+    assert shared is not None
+    queue = shared._queues["actors"]
+    assert isinstance(queue, ActorQueue)
+    return queue
+
+
 def test_the_calls_of_one_gather_after_the_first_share_a_request(server: Node) -> None:
     async def main(url: str) -> list[bytes]:
         async with connect_async(url) as cluster:
+            await await_sharing(cluster)
+            proxy.requests.clear()
             return await asyncio.gather(*(cluster.send_to_owner(f"echo/{each}", each) for each in messages))
 
     messages = ["a", "b", "large", "c"]
@@ -48,9 +65,10 @@ def test_the_calls_of_threads_share_requests(server: Node, monkeypatch: pytest.M
     with recording_proxy(server) as proxy, connect(proxy.url) as cluster, ThreadPoolExecutor(9) as pool:
         pool.submit(cluster.send_to_owner, "echo/blocker", "")
         until(lambda: proxy.requests)
+        queue = actor_queue_of(cluster)
+        queue._is_probed = True
         calls = [pool.submit(cluster.send_to_owner, "echo/threads", str(each), id=f"id-{each}") for each in range(8)]
-        shared = cluster._calls.connection._shared
-        until(lambda: shared and len(shared._queues["actors"]._queued) == len(calls))
+        until(lambda: len(queue._queued) == len(calls))
         proxy.unblocked.set()
         assert [int(each.result()) for each in calls] == list(range(8))
     assert [len(each.calls) for each in proxy.batches] == [8]
@@ -59,6 +77,7 @@ def test_the_calls_of_threads_share_requests(server: Node, monkeypatch: pytest.M
 def test_a_hanging_call_delays_no_other_of_its_request_and_its_cancellation_reaches_its_handler(server: Node) -> None:
     async def main() -> None:
         async with connect_async(server.url) as cluster, asyncio.TaskGroup() as group:
+            await await_sharing(cluster)
             messages = {"first": "", "x": "hang", "y": "hang", "quick": "hi"}
             _, x, y, quick = (group.create_task(cluster.send_to_owner(f"echo/{k}", v)) for k, v in messages.items())
             assert await quick == b"hi"
@@ -75,6 +94,7 @@ def test_a_hanging_call_delays_no_other_of_its_request_and_its_cancellation_reac
 def test_600_calls_that_wait_for_one_key_hold_up_no_other_key(server: Node) -> None:
     async def main() -> None:
         async with connect_async(server.url) as cluster, asyncio.TaskGroup() as group:
+            await await_sharing(cluster)
             hanging = group.create_task(cluster.send_to_owner("echo/busy", "hang"))
             await eventually(lambda: "echo/busy" in held)
             waiting = [group.create_task(cluster.send_to_owner("echo/busy", "")) for _ in range(600)]

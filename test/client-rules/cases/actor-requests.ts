@@ -1,13 +1,37 @@
 // "Actors' calls" under "Shared requests" of src/client/transport/DESIGN.md.
+import { deepEquals } from "bun";
 import type { Call, Case, Response, Step, Success } from "../case.ts";
-import { REFUSALS, WRITTEN } from "./responses.ts";
+import { NO_ROUTE, OTHER_PATH_PAGES, REFUSALS, WRITTEN } from "./responses.ts";
 
 const call = (key: string): Call => ({ call: "sendToOwner", key });
 const callWithId = (key: string): Call => ({ call: "sendToOwner", key, id: `id of ${key}` });
 const reply = (text: string): Success => ({ message: { data: btoa(text) } });
 
-/** A request that has just left, so further calls queue. It never gets a response. */
+/** Three concurrent calls go singly and return. The client also sends the empty batch "probe". */
+function probe(respond: Response): Step[] {
+  return [
+    call("o"),
+    { request: "SendToOwner", afterMs: 0, as: "o", respond: "nothing" },
+    call("p"),
+    call("q"),
+    {
+      inAnyOrder: [
+        { request: "BatchWrites", with: { calls: [] }, as: "probe", respond },
+        { request: "SendToOwner", with: { key: "p" }, as: "p", respond: "nothing" },
+        { request: "SendToOwner", with: { key: "q" }, as: "q", respond: "nothing" },
+      ],
+    },
+    ...[..."opq"].flatMap((of): Step[] => [
+      { respondTo: of, respond: reply("hi") },
+      { returns: "hi", of },
+    ]),
+    { passMs: 100 },
+  ];
+}
+
+/** A request that has just left to an address that serves batches, so further calls queue. It never gets a response. */
 const JUST_SENT: Step[] = [
+  ...probe({ results: [] }),
   { ...call("slow"), timeoutMs: 600_000 },
   { request: "SendToOwner", afterMs: 0, as: "slow", respond: "nothing" },
 ];
@@ -25,6 +49,13 @@ function sentSingly(keys: string): Step[] {
     respond: "nothing",
   }));
 }
+
+function canceled(of: string): Step[] {
+  return [{ cancel: of }, { fails: ["canceled", "outcome_unknown"], of }];
+}
+
+/** The refusals that nginx also sends after it has forwarded a request. */
+const ERROR_PAGES: readonly Response[] = [{ proxyStatus: 302 }, { proxyStatus: 404 }];
 
 const NO_QUEUE: Step[] = [..."uvw"].flatMap((key) => [call(key), ...sentSingly(key)]);
 
@@ -172,31 +203,38 @@ export const ACTOR_REQUESTS: readonly Case[] = [
       batchOf(call("x"), call("y"), { eachResult: "send alone" }),
       sentSingly("xy"),
       NO_QUEUE,
-      [..."xyuvw"].flatMap((of): Step[] => [
-        { cancel: of },
-        { fails: ["canceled", "outcome_unknown"], of },
-      ]),
+      [..."xyuvw"].flatMap(canceled),
       { passMs: 59_900 },
       [..."ab"].flatMap((key) => [call(key), ...sentSingly(key)]),
       { passMs: 200 },
-      [call("c"), ...sentSingly("c")],
-      [call("d"), call("e")],
-      { request: "BatchWrites", afterMs: 1, respond: "nothing" },
+      batchOf(call("d"), call("e"), "nothing"),
     ],
   },
-  ...REFUSALS.map((respond): Case => ({
+  {
+    name: "calls go singly while the empty batch has no response",
+    steps: [probe("nothing"), NO_QUEUE],
+  },
+  ...[...Object.values(OTHER_PATH_PAGES), NO_ROUTE, { error: "forbidden" } as const].map(
+    (respond): Case => ({
+      name: `if the empty batch gets ${JSON.stringify(respond).slice(0, 30)}, calls go singly for a minute`,
+      steps: [
+        probe(respond),
+        { passMs: 59_000 },
+        NO_QUEUE,
+        [..."uvw"].flatMap(canceled),
+        { passMs: 1_000 },
+        batchOf(call("x"), call("y"), "nothing"),
+      ],
+    }),
+  ),
+  ...REFUSALS.filter((each) => !ERROR_PAGES.some((page) => deepEquals(page, each))).map((respond): Case => ({
     name: `after the refusal ${JSON.stringify(respond)}, a batch's calls and later calls go singly`,
     steps: [batchOf(call("x"), call("y"), respond), sentSingly("xy"), NO_QUEUE],
   })),
-  ...[302, 404].map((proxyStatus): Case => ({
-    name: `if a proxy that has passed a batch responds with ${proxyStatus}, no call is sent again, and later calls go singly`,
+  ...ERROR_PAGES.map((respond): Case => ({
+    name: `if the first batch with calls gets ${JSON.stringify(respond)}, no call is sent again, and later calls go singly`,
     steps: [
-      batchOf(call("a"), call("b"), { eachResult: reply("hi") }),
-      [..."ab"].map((of): Step => ({ returns: "hi", of })),
-      { passMs: 100 },
-      [call("c"), ...sentSingly("c")],
-      [call("x"), call("y")],
-      { request: "BatchWrites", respond: { proxyStatus } },
+      batchOf(call("x"), call("y"), respond),
       [..."xy"].map((of): Step => ({ fails: ["not_found", "outcome_unknown"], of })),
       NO_QUEUE,
     ],

@@ -1,5 +1,6 @@
 import type { Runtime, Timer } from "../../../runtime/runtime.ts";
 import { afterTick } from "../../../runtime/web.ts";
+import { probeBatches } from "./batch-probe.ts";
 import { SentBatch } from "./sent-batch.ts";
 import type { BatchMethod } from "./call-kinds.ts";
 import type { SharedAttempt } from "./shared-attempt.ts";
@@ -74,8 +75,8 @@ export class CallQueue {
   /** Times at which the last batch of several calls ended, and at which the address last refused a batch. */
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
-  /** Whether the address has given a result in a batch of actors' calls. */
-  #hasServedActors = false;
+  /** Whether the address has served an empty batch since its last refusal. Only actors' calls need that. */
+  #isProbed = false;
   readonly #pace: Pace;
 
   constructor(
@@ -129,8 +130,20 @@ export class CallQueue {
     }
     const calls = this.#queued.filter((call) => call.confirmWanted());
     this.#queued = [];
+    if (this.isForActors && calls.length > 1 && !this.#isProbed && !this.#isRefused)
+      void this.#probe(calls[0] as SharedAttempt);
     if (this.#isRefused) for (const call of calls) void call.sendAlone();
     else for (const batch of batchesOf(calls)) this.#send(batch, now);
+  }
+
+  /**
+   * Calls go singly until the address has served an empty batch. A proxy's 404 may mean that it lacks the path, or that the
+   * node has failed after the request. So no batch with actors' calls can find out whether the path exists.
+   */
+  async #probe({ options }: SharedAttempt): Promise<void> {
+    this.#onRefused();
+    this.#isProbed = await probeBatches(this.runtime.clock, this.shutdown, this.method, options);
+    if (this.#isProbed) this.#refusedAt = Number.NEGATIVE_INFINITY;
   }
 
   /** Returns the time at which the queue may leave, unless a request ends before or more calls come. */
@@ -158,18 +171,18 @@ export class CallQueue {
     if (isAlone) return void first.sendAlone().then(onEnd);
     const { method, shutdown } = this;
     const { clock, random } = this.runtime;
-    const onRefused = () => {
-      this.#refusedAt = clock.now();
-    };
-    const actors = this.isForActors
-      ? { random, wasServed: this.#hasServedActors, onResults: this.#onActorResults }
-      : undefined;
+    const onRefused = this.#onRefused;
+    const actors = this.isForActors ? { random, onResults: this.#onActorResults } : undefined;
     void new SentBatch({ clock, method, shutdown, onEnd, onRefused, actors }, calls).send();
   }
 
+  readonly #onRefused = (): void => {
+    this.#refusedAt = this.runtime.clock.now();
+    this.#isProbed = false;
+  };
+
   /** A batch of actors' calls wakes its callers in several steps, and may end much later. */
   readonly #onActorResults = (): void => {
-    this.#hasServedActors = true;
     this.#batchEndedAt = this.runtime.clock.now();
   };
 }

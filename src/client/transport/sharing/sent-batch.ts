@@ -34,8 +34,6 @@ export interface SentBatchOptions {
 
 interface ActorBatchOptions {
   readonly random: Random;
-  /** Whether the address has served such a batch before. */
-  readonly wasServed: boolean;
   /** Called before the results of a response reach their calls. */
   onResults(): void;
 }
@@ -176,9 +174,9 @@ export class SentBatch {
     return this.#received === "stream" && isRefusalInStream(thrown, error);
   }
 
-  /** Whether a proxy that has passed such batches seems to refuse this one. Its calls may have run, and must not run twice. */
+  /** Whether a proxy seems to refuse a batch of actors' calls. Those may have run, and must not run twice. */
   get #mayBeErrorPage(): boolean {
-    return this.options.actors?.wasServed === true && mayFollowForwarding(this.#status);
+    return this.options.actors !== undefined && mayFollowForwarding(this.#status);
   }
 }
 

@@ -2,9 +2,10 @@
 
 import asyncio
 import contextvars
+import json
 import math
 import uuid
-from collections.abc import Mapping
+from collections.abc import Coroutine, Mapping
 from contextlib import suppress
 
 import pyqwest
@@ -15,8 +16,9 @@ from .._runtime.clock import now
 from .._runtime.timers import time_limit
 from .batch_request import BatchRequest
 from .call_queue import CallQueue
-from .refusals import may_follow_forwarding
-from .service import Service
+from .envelopes import END_OF_STREAM, envelope_of, take_envelope
+from .refusals import may_follow_forwarding, read_whole
+from .service import STREAM_TYPE, Service
 from .waiting_call import WaitingCall
 
 _PACE = 0.001
@@ -25,6 +27,8 @@ _AFTER_BATCH = 0.02
 """Seconds after a batch's result in which its callers are expected to make their next calls."""
 _CANCEL_TIMEOUT = 1
 """Seconds for the only attempt of a CancelWait."""
+_PROBE_TIMEOUT = 5
+"""Seconds for the empty batch. No call waits for it."""
 
 
 class ActorQueue(CallQueue):
@@ -33,12 +37,9 @@ class ActorQueue(CallQueue):
     def __init__(self, service: Service, loop: asyncio.AbstractEventLoop) -> None:
         super().__init__(service, "BatchWrites", loop)
         self._results_at = -math.inf
-        self._cancellations: set[asyncio.Task[None]] = set()
-
-    @property
-    def was_served(self) -> bool:
-        """Whether the address has given a result in a batch."""
-        return self._results_at > -math.inf
+        self._is_probed = False
+        """Whether the address has served an empty batch since its last refusal."""
+        self._tasks: set[asyncio.Task[None]] = set()
 
     def must_queue(self, may_wait: bool) -> bool:
         """While further calls are likely, a call waits at least for those of its turn of the loop."""
@@ -50,16 +51,48 @@ class ActorQueue(CallQueue):
         self._results_at = now()
 
     def cancel_at_node(self, call: WaitingCall) -> None:
-        task = asyncio.create_task(self._send_cancel(call.wait_id, call.headers), context=contextvars.Context())
-        self._cancellations.add(task)
-        task.add_done_callback(self._cancellations.discard)
+        self._spawn(self._send_cancel(call.wait_id, call.headers))
+
+    def pause_batches(self) -> None:
+        super().pause_batches()
+        self._is_probed = False
 
     async def close(self) -> None:
         await super().close()
-        if tasks := list(self._cancellations):
+        if tasks := list(self._tasks):
             for task in tasks:
                 task.cancel()
             await asyncio.wait(tasks)
+
+    def _spawn(self, work: Coroutine[None, None, None]) -> None:
+        task = asyncio.create_task(work, context=contextvars.Context())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    def _send(self, calls: list[WaitingCall]) -> None:
+        """Calls go singly until the address has served an empty batch.
+
+        A proxy's 404 may mean that it lacks the path, or that the node has failed after the request. So no batch with
+        actors' calls can find out whether the path exists.
+        """
+        if self._is_probed:
+            super()._send(calls)
+            return
+        if now() >= self._unsupported_until:
+            self.pause_batches()
+            self._spawn(self._probe(calls[0].headers))
+        for call in calls:
+            call.finish(None)
+
+    async def _probe(self, headers: Mapping[str, str]) -> None:
+        headers = {**headers, "connect-timeout-ms": str(_PROBE_TIMEOUT * 1000)}
+        with suppress(Exception):  # the pause then goes on
+            async with (
+                time_limit(_PROBE_TIMEOUT),
+                self._service.post_stream(self._method, headers, envelope_of(b"")) as response,
+            ):
+                if _is_complete_stream(await read_whole(response)):
+                    self._is_probed, self._unsupported_until = True, -math.inf
 
     async def _send_cancel(self, wait_id: str, headers: Mapping[str, str]) -> None:
         headers = {**headers, "connect-timeout-ms": str(_CANCEL_TIMEOUT * 1000)}
@@ -84,6 +117,18 @@ class ActorQueue(CallQueue):
 
     def _new_batch(self, calls: list[WaitingCall]) -> BatchRequest:
         return _ActorBatch(self, self._service, calls)
+
+
+def _is_complete_stream(response: pyqwest.FullResponse) -> bool:
+    """Whether the response is a Connect stream that ends without an error."""
+    if response.status != 200 or response.headers.get("content-type") != STREAM_TYPE:
+        return False
+    buffer = bytearray(response.content)
+    while envelope := take_envelope(buffer):
+        flags, message = envelope
+        if flags == END_OF_STREAM:
+            return "error" not in json.loads(message)
+    return False
 
 
 class _ActorBatch(BatchRequest):
@@ -113,7 +158,7 @@ class _ActorBatch(BatchRequest):
         super()._deliver(response)
 
     def _fail(self, response: pyqwest.FullResponse, error: HedgerowError) -> None:
-        if self._queue.was_served and may_follow_forwarding(response):
+        if may_follow_forwarding(response):
             self._on_unsupported()
             self._finish_all(error)
         else:

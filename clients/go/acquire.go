@@ -48,6 +48,9 @@ func (ids waitIDs) advance(isLast bool) waitIDs {
 
 // acquire returns a confirmed claim. If waits is false, it makes one request.
 func (c *Client) acquire(ctx context.Context, what string, waits bool, request requestGrant) (*claim, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return nil, failure
+	}
 	if c.jobsEnded.Err() != nil || !c.waits.enter() {
 		return nil, closedError()
 	}

@@ -37,6 +37,9 @@ type ErasedActor struct {
 // It fails with [ErrInvalidArgument] for a key that is no actor. After any other error the actor may be partly erased:
 // call it again.
 func (c *Client) EraseActor(ctx context.Context, key string) (ErasedActor, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return ErasedActor{}, failure
+	}
 	// With waitsInQueue the client waits for a slow request, and does not send another. Of two requests, one could
 	// arrive after EraseActor has returned, and erase an actor that the caller has created again.
 	p := policy{what: "EraseActor", writes: true, waitsInQueue: true}

@@ -20,7 +20,7 @@ func (n *AttachedNode) asClient() *Client {
 	if n == nil {
 		return nil
 	}
-	n.failPureStep("Step.Node")
+	n.failPureStep()
 	return n.Client
 }
 
@@ -159,6 +159,9 @@ func (h ActorHandle[T]) logger() *slog.Logger {
 func (h ActorHandle[T]) check() *Error {
 	if h.client == nil {
 		return usageError("the handle of %q has no client: give one to Actor.At; a step has a Node only at a real node", h.key)
+	}
+	if failure := h.client.failPureStep(); failure != nil {
+		return failure
 	}
 	if h.key == h.actor.Prefix {
 		return usageError("an actor's id is empty: give Actor.At at least one character")

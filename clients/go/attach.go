@@ -98,8 +98,6 @@ type AttachedNode struct {
 	activities *activityWorker
 	// Each running *fencelessStep by its key.
 	fencelessSteps sync.Map
-	// For the Step.Node of a pure actor's method: that step, which fails if it uses the node. No other field is then set.
-	pureStep *Step
 	// Asks for a renewal. Several causes share one.
 	renewNow chan struct{}
 	// Runs OnGap. isGapQueued merges the calls that have not begun.
@@ -222,15 +220,27 @@ func newAttachedNode(client *Client, config AttachConfig, states stateHandlers) 
 
 // Name returns the node's name. It is the node's address unless the node has --name, and empty before the first
 // attachment.
-func (n *AttachedNode) Name() string { return n.grants.attached().GetName() }
+func (n *AttachedNode) Name() string {
+	if n.failPureStep() != nil {
+		return ""
+	}
+	return n.grants.attached().GetName()
+}
 
 // Address returns the host:port of the node's peer listener, by which members know the node. It is empty before the
 // first attachment.
-func (n *AttachedNode) Address() string { return n.grants.attached().GetNode() }
+func (n *AttachedNode) Address() string {
+	if n.failPureStep() != nil {
+		return ""
+	}
+	return n.grants.attached().GetNode()
+}
 
 // IsReady reports whether the node has once accepted all work of this process, such as each actor's prefix. It then
 // stays true, also in an outage. With [AttachConfig.Background], use it for the readiness probe.
-func (n *AttachedNode) IsReady() bool { return isClosed(n.established) && n.wasComplete.Load() }
+func (n *AttachedNode) IsReady() bool {
+	return n.failPureStep() == nil && isClosed(n.established) && n.wasComplete.Load()
+}
 
 // noteUnserved takes a renewal's text about the handlers that the node does not serve, and logs each change.
 func (n *AttachedNode) noteUnserved(unserved string, settings *pb.AttachResponse) {

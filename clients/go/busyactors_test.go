@@ -5,7 +5,11 @@ package hedgerow_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"reflect"
+	"regexp"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -80,6 +84,63 @@ func TestPureMethodThatUsesItsNodeFailsOffline(t *testing.T) {
 		expectError(t, useNode.Call(t.Context(), actor, how), hedgerow.ErrHandlerFailed, pureFix)
 	}
 	expect(t, must(useQuota.Call(t.Context(), actor, true)), 1)
+}
+
+// callWithAnyArguments calls a function with valid arguments, reads the first item of a sequence, and returns the last result.
+func callWithAnyArguments(ctx context.Context, function reflect.Value) (last any) {
+	var arguments []reflect.Value
+	for parameter := range function.Type().Ins() {
+		argument := reflect.New(parameter).Elem()
+		switch parameter.Kind() {
+		case reflect.Interface:
+			argument.Set(reflect.ValueOf(ctx))
+		case reflect.String:
+			argument.SetString("name/")
+		case reflect.Int:
+			argument.SetInt(1)
+		case reflect.Func:
+			argument = reflect.MakeFunc(parameter, func([]reflect.Value) []reflect.Value { panic("a callback has run") })
+		}
+		arguments = append(arguments, argument)
+	}
+	if function.Type().IsVariadic() {
+		arguments = arguments[:len(arguments)-1]
+	}
+	results := function.Call(arguments)
+	result := results[len(results)-1]
+	if semaphore, is := result.Interface().(hedgerow.Semaphore); is {
+		return errOf(semaphore.Acquire(ctx))
+	}
+	if result.Type().CanSeq2() && result.Kind() == reflect.Func {
+		for _, err := range result.Seq2() {
+			return err.Interface()
+		}
+	}
+	return result.Interface()
+}
+
+func TestEachMethodOfAPureStepsNodeFailsTheStepInAnyGoroutine(t *testing.T) {
+	var last any
+	actor := hedgerowtest.NewOfflineActor(t, hedgerow.ActorHandlers[quota]{Actor: pureQuotas, Pure: true, Methods: hedgerow.Methods[quota]{
+		useNode.Handle(func(_ *quota, ctx context.Context, step *hedgerow.Step, name string) error {
+			var work sync.WaitGroup
+			work.Go(func() { last = callWithAnyArguments(ctx, reflect.ValueOf(step.Node).MethodByName(name)) })
+			work.Wait()
+			return nil
+		}),
+	}})
+	ofTests := regexp.MustCompile(`(?m)^func \(\w \*\w+\) (\w+)`).FindAllSubmatch(must(os.ReadFile("export_test.go")), -1)
+	for method := range reflect.TypeFor[*hedgerow.AttachedNode]().Methods() {
+		if slices.ContainsFunc(ofTests, func(match [][]byte) bool { return string(match[1]) == method.Name }) {
+			continue
+		}
+		t.Run(method.Name, func(t *testing.T) {
+			expectError(t, useNode.Call(t.Context(), actor, method.Name), hedgerow.ErrHandlerFailed, pureFix)
+			if err, isError := last.(error); isError {
+				expectError(t, err, hedgerow.ErrInvalidArgument, pureFix)
+			}
+		})
+	}
 }
 
 func TestBusyActorsOfASidecar(t *testing.T) { testBusyActors(t, pureFix) }

@@ -64,6 +64,9 @@ func call[Request, Response any](
 func callEndpoints[Response any](
 	ctx context.Context, c *Client, p policy, attempt func(context.Context, *endpoint) (Response, error),
 ) (response Response, err error) {
+	if failure := c.failPureStep(); failure != nil {
+		return response, failure
+	}
 	if !p.allowedInClose {
 		if !c.calls.enter() {
 			return response, closedError()

@@ -119,6 +119,8 @@ type Client struct {
 	// For the client of an AttachedNode: the first step of Close, and the grants. Else nil.
 	detach func()
 	grants *grantSet
+	// For the Step.Node of a pure actor's method: that step, which fails if it uses the client. No other field is then set.
+	pureStep *Step
 }
 
 // Connect checks the configuration, and returns a client. The first call opens the first connection.
@@ -195,6 +197,9 @@ func (config Config) check() error {
 //
 // Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
 func (c *Client) Close() error {
+	if c.failPureStep() != nil {
+		return nil
+	}
 	if call := c.programWork.on(goroutineID()); call != nil {
 		call.onClose()
 		c.beginClose() // before the work returns

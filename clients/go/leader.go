@@ -17,6 +17,9 @@ type knownLeader struct {
 // IsLeader reports whether this process leads now. It needs no I/O, and is correct right after a pause of the process.
 // A process leads only while it has OnSend, OnStream or a [AttachedNode.WhileLeader] task.
 func (n *AttachedNode) IsLeader() bool {
+	if n.failPureStep() != nil {
+		return false
+	}
 	if n.grants.attached().GetIsWorker() {
 		n.warnWithout(&n.leads, workerError("IsLeader").Message)
 	}
@@ -27,7 +30,7 @@ func (n *AttachedNode) IsLeader() bool {
 // Leader returns the address of the leading node, or "" if none is known. It needs no I/O. The leader may be this
 // process's node while another process of that node leads: use [AttachedNode.IsLeader] to test for this process.
 func (n *AttachedNode) Leader() string {
-	n.failPureStep("Leader")
+	n.failPureStep()
 	if leader := n.leader.Load(); leader != nil && !hasPassed(leader.until) {
 		return leader.address
 	}
@@ -43,6 +46,9 @@ func (n *AttachedNode) Leader() string {
 // WhileLeader blocks, and continues through outages. It returns nil after ctx has ended or the node has closed. It
 // returns and logs [ErrNotSupported] if the node has no store, except with [AttachConfig.Background].
 func (n *AttachedNode) WhileLeader(ctx context.Context, task func(context.Context, Held) error) error {
+	if failure := n.failPureStep(); failure != nil {
+		return failure
+	}
 	logger := n.logger.With("task", "WhileLeader")
 	failure := n.roleError(&n.leads, "WhileLeader")
 	if task == nil {

@@ -16,7 +16,7 @@ import (
 // needs no I/O, and fails only after Close: during an outage it returns the last list, which is empty before the first
 // attachment.
 func (n *AttachedNode) Members(context.Context) ([]*MemberStatus, error) {
-	if failure := n.failPureStep("Members"); failure != nil {
+	if failure := n.failPureStep(); failure != nil {
 		return nil, failure
 	}
 	if isClosed(n.detached) {
@@ -34,6 +34,9 @@ func ParticipantsOnly() ObserveOption { return func(o *membersObserver) { o.part
 // Observe calls observer with all members, and again when a member joins, leaves or changes its state, until ctx ends.
 // It returns at once. Observers run in the background, one call at a time, and get only the latest list.
 func (n *AttachedNode) Observe(ctx context.Context, observer func([]*MemberStatus), options ...ObserveOption) error {
+	if failure := n.failPureStep(); failure != nil {
+		return failure
+	}
 	if observer == nil {
 		return usageError("Observe: observer is nil: give a function")
 	}

@@ -80,6 +80,9 @@ func InBackground() MirrorOption { return func(m *Mirror) { m.inBackground = tru
 // Mirror returns a live copy of the keys with a prefix, once the first copy is complete, or at once with [InBackground].
 // ctx limits only that wait. The mirror follows the keys until it or the client is closed.
 func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOption) (*Mirror, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return nil, failure
+	}
 	switch {
 	case !utf8.ValidString(prefix):
 		return nil, encodingError()

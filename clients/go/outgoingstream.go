@@ -50,6 +50,9 @@ type Stream[R any] struct {
 // StreamToLeader opens a stream to the leader's handler, such as [AttachConfig.OnStream]. The stream lasts until the
 // handler has returned, ctx ends, or [Stream.Close].
 func (c *Client) StreamToLeader(ctx context.Context, options ...StreamOption) (*Stream[[]byte], error) {
+	if failure := c.failPureStep(); failure != nil {
+		return nil, failure
+	}
 	all := streamOptionsOf(options)
 	if len(all.members) > 0 {
 		return nil, usageError("StreamToLeader: SkipSelf and OnlySendTo choose among all members: remove them, or call StreamBroadcast")
@@ -65,6 +68,9 @@ func (c *Client) StreamToLeader(ctx context.Context, options ...StreamOption) (*
 // StreamBroadcast works like [Client.StreamToLeader], and sends each message to the handlers of all members, such as
 // [AttachConfig.OnStreamBroadcast]. If a member fails, its last reply has [Reply.Err], and the others continue.
 func (c *Client) StreamBroadcast(ctx context.Context, options ...StreamOption) (*Stream[Reply], error) {
+	if failure := c.failPureStep(); failure != nil {
+		return nil, failure
+	}
 	const what = "StreamBroadcast"
 	all, stream := streamOptionsOf(options), &Stream[Reply]{replyOf: func(reply Reply) Reply { return reply }}
 	chosen := broadcastRequest(nil, all.members)

@@ -45,7 +45,7 @@ func endedGrant(reason *Error) *attachedGrant {
 // A worker owns no key: [Held.Err] is [ErrNotSupported], and a running step of the key fails with that error. A call
 // by a method of a Pure actor fails its step too.
 func (n *AttachedNode) Owned(key string) (Held, bool) {
-	if failure := n.failPureStep("Owned"); failure != nil {
+	if failure := n.failPureStep(); failure != nil {
 		return Held{grant: endedGrant(failure)}, false
 	}
 	if failure := n.failFencelessStep(key); failure != nil {
@@ -65,6 +65,9 @@ func (n *AttachedNode) Owned(key string) (Held, bool) {
 // [AttachedNode.WhileLeader], and returns [ErrNotSupported] if the nodes have no --shards. A call that waits costs one
 // goroutine and no request, so all processes can call it for thousands of keys.
 func (n *AttachedNode) WhileOwner(ctx context.Context, key string, task func(context.Context, Held) error) error {
+	if failure := n.failPureStep(); failure != nil {
+		return failure
+	}
 	logger := n.logger.With("task", "WhileOwner", "key", key)
 	failure := n.roleError(&n.owns, "WhileOwner")
 	switch {
@@ -89,6 +92,9 @@ func (n *AttachedNode) WhileOwner(ctx context.Context, key string, task func(con
 // Observers run in the background, one call at a time. A key that returns is not used until they have seen its loss, so
 // drop the state of lost keys there, and return soon. Handlers and tasks of gained keys wait for them for up to a second.
 func (n *AttachedNode) ObserveOwned(ctx context.Context, observer func(OwnedChange)) error {
+	if failure := n.failPureStep(); failure != nil {
+		return failure
+	}
 	if observer == nil {
 		return usageError("ObserveOwned: observer is nil: give a function")
 	}

@@ -123,6 +123,9 @@ type grantedAttempt struct {
 // for example for a wrong expression. While the client's access token does not allow the schedule's name, it logs
 // warnings and waits instead.
 func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
+	if failure := c.failPureStep(); failure != nil {
+		return failure
+	}
 	s := &schedule{
 		client: c, caller: ctx, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
 		name: name, cron: cron, job: job, timeZone: localZone(), isProcessZone: true, attempts: 3, catchUp: true,

@@ -25,8 +25,7 @@ type Step struct {
 	// alarm, call [Alarm.Time].
 	AlarmTime time.Time
 	// The node that has delivered the message or alarm. It is nil in an OfflineKey or OfflineActor of hedgerowtest.
-	// A method of a Pure actor fails if it uses the node, also offline. Most such uses are panics, which end the process
-	// if they happen in another goroutine.
+	// A method of a Pure actor fails if it uses the node, also offline, and even if it ignores the error.
 	Node *AttachedNode
 	// W3C trace context. Empty if the message is not traced.
 	Traceparent, Tracestate string

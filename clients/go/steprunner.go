@@ -31,9 +31,6 @@ func (r *stepRunner[T]) run(ctx context.Context, delivery *pb.Delivery, node *At
 	defer func() {
 		if value := recover(); value != nil {
 			reply, change, err = nil, nil, logPanic(r.logger.With("key", delivery.Key), "a step", value)
-			if r.handlers.Pure && isMessage(delivery.Step) {
-				err = explainPurePanic(value, err)
-			}
 		}
 	}()
 	loaded, failure := r.states.load(delivery.Key, delivery.Step.State, "its owner's handler")
@@ -71,7 +68,7 @@ func (r *stepRunner[T]) callHandler(ctx context.Context, delivery *pb.Delivery, 
 		step.lacksOnAlarm = r.noun
 	}
 	if r.handlers.Pure && isMessage(delivery.Step) {
-		step.Node = &AttachedNode{pureStep: step}
+		step.Node = &AttachedNode{Client: &Client{pureStep: step}}
 	}
 	defer step.end() // also after a panic
 	isPlainAlarm := delivery.Step.IsAlarm && delivery.Step.AlarmName == nil

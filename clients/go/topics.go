@@ -41,6 +41,9 @@ type TopicMessage struct {
 // It is never sent twice: after [ErrOutcomeUnknown], [ErrTimeout], [ErrCanceled] or [ErrStopped],
 // subscribers may have got it.
 func (c *Client) Publish(ctx context.Context, topic string, data []byte) error {
+	if failure := c.failPureStep(); failure != nil {
+		return failure
+	}
 	if err := checkTopic(topic); err != nil {
 		return err
 	}
@@ -96,6 +99,9 @@ type Subscription struct {
 // The wait for the confirmation has the client's timeout, and fails like a read. A wrong topic fails as in
 // [Client.Publish].
 func (c *Client) Subscribe(ctx context.Context, topic string) (*Subscription, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return nil, failure
+	}
 	if err := checkTopic(topic); err != nil {
 		return nil, err
 	}

@@ -46,6 +46,9 @@ type changing struct {
 //		return strconv.Itoa(count + 1), err
 //	})
 func (c *Client) Update(ctx context.Context, key string, change ChangeFunc, options ...WriteOption) (Updated, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return Updated{}, failure
+	}
 	w, err := newWrite("Update", options, "ID", "IfVersion", "NoAppend")
 	switch {
 	case err != nil:

@@ -56,6 +56,9 @@ func (c *Client) WatchFrom(ctx context.Context, key, id string) iter.Seq2[Entry,
 // WatchPrefix yields the keys with a prefix, then each change in the order of the commits. With the cursor of a batch it
 // yields only later changes. It survives outages like [Client.Watch]. After [ErrExpired], start again without a cursor.
 func (c *Client) WatchPrefix(ctx context.Context, prefix, cursor string) iter.Seq2[Batch, error] {
+	if failure := c.failPureStep(); failure != nil {
+		return onlyError[Batch](failure)
+	}
 	var unused atomic.Pointer[prefixStart]
 	if cursor == "" {
 		unused.Store(c.startPrefix(ctx, prefix))
@@ -138,6 +141,9 @@ type watchStart struct {
 }
 
 func (c *Client) watchKey(ctx context.Context, key string, start watchStart) iter.Seq2[Entry, error] {
+	if failure := c.failPureStep(); failure != nil {
+		return onlyError[Entry](failure)
+	}
 	var unused atomic.Pointer[keyStart]
 	if start.fromID == nil && !start.absence {
 		unused.Store(c.startKey(ctx, key, start))

@@ -22,6 +22,9 @@ const yieldInterval = 5 * time.Minute
 // returns and logs an error if its arguments or token are refused before it has held the lock. It logs warnings and
 // waits while the name is outside the token's scope.
 func (c *Client) WhileLocked(ctx context.Context, name string, task func(context.Context, Held) error, options ...LockOption) error {
+	if failure := c.failPureStep(); failure != nil {
+		return failure
+	}
 	if task == nil {
 		return usageError("WhileLocked: task is nil: give a function")
 	}

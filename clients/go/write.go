@@ -162,6 +162,9 @@ type versioned interface {
 func sendWrite[Request any, Response versioned](
 	ctx context.Context, c *Client, w *write, method func(api, context.Context, Request) (Response, error), request Request,
 ) (response Response, err error) {
+	if failure := c.failPureStep(); failure != nil {
+		return response, failure
+	}
 	if !c.calls.enter() {
 		return response, closedError()
 	}
@@ -194,6 +197,9 @@ func resultOf[Response versioned](response Response, err error) (Result, error) 
 
 // Put adds a version to a key. The database has committed it when Put returns.
 func (c *Client) Put(ctx context.Context, key, value string, options ...WriteOption) (Result, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return Result{}, failure
+	}
 	w, err := newWrite("Put", options)
 	if err != nil {
 		return Result{}, err
@@ -212,6 +218,9 @@ func (c *Client) Put(ctx context.Context, key, value string, options ...WriteOpt
 
 // Transact commits a transaction of at most 100 keys. It takes the options [ID], [Fence] and [DirectWrite].
 func (c *Client) Transact(ctx context.Context, txn Txn, options ...WriteOption) (Result, error) {
+	if failure := c.failPureStep(); failure != nil {
+		return Result{}, failure
+	}
 	w, err := newWrite("Transact", options, "IfVersion", "TTL", "Ephemeral", "NoAppend")
 	if err != nil {
 		return Result{}, err

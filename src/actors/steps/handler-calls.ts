@@ -1,4 +1,4 @@
-import type { ChainedStep, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import type { ChainedStep, Follower, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
 import { HedgerowError, isRejected, rejectedError } from "../../errors.ts";
 import type { RelayError } from "../../messaging/relay-error.ts";
 import {
@@ -8,8 +8,9 @@ import {
 } from "../../observe/trace-context.ts";
 import { isRelayed } from "../../owners/step-errors.ts";
 import { isRecordedRejection } from "../../portable/actors/call-id.ts";
-import { stepKindOf, stepNameOf } from "../../portable/actors/step-names.ts";
+import { type StepKind, stepKindOf, stepNameOf } from "../../portable/actors/step-names.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { FollowerSpans } from "./follower-spans.ts";
 import type { StepDurations } from "./step-durations.ts";
 
 /** Milliseconds after which an interrupted call counts under its method. A service refuses an unknown method at once. */
@@ -55,11 +56,22 @@ export class HandlerCalls {
    */
   run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
     const { traceCall } = this.options;
+    if (traceCall === undefined || request.followers === undefined) return this.#runInSpan(request, context);
+    const nameOf = (follower: Follower) => spanNameOf("call", request.prefix, stepNameOf(follower));
+    const spans = new FollowerSpans(traceCall, request.followers, nameOf);
+    return this.#runInSpan({ ...request, followers: spans.followers }, context).then((outcome) => {
+      spans.end(outcome.chain);
+      return outcome;
+    });
+  }
+
+  #runInSpan(request: StepRequest, context: StepContext): Promise<StepOutcome> {
+    const { traceCall } = this.options;
     const name = stepNameOf(request);
     const isMessage = stepKindOf(request) === "call";
     if (traceCall === undefined || (isMessage && currentTraceId() === undefined))
       return this.#run(request, context, name);
-    const span = `${SPAN_NAMES[stepKindOf(request)]} ${request.prefix}${name && ` ${name}`}`;
+    const span = spanNameOf(stepKindOf(request), request.prefix, name);
     const run = async () => {
       const isSampled = currentTraceId() !== undefined;
       const traceparent = isSampled ? currentTraceHeaders()?.traceparent : undefined;
@@ -105,6 +117,10 @@ export class HandlerCalls {
       .histogramOf(request.prefix, stepKindOf(request), name, isKnown)
       .observe((clock.now() - since) / 1e3, trace);
   }
+}
+
+function spanNameOf(kind: StepKind, prefix: string, name: string): string {
+  return `${SPAN_NAMES[kind]} ${prefix}${name && ` ${name}`}`;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
 import { context, createTraceState, ROOT_CONTEXT, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
@@ -9,6 +9,7 @@ import {
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
 import { actor, Hedgerow, type HedgerowOptions, method, silentLogger } from "../../../src/index.ts";
+import { KeyQueues } from "../../../src/owners/key-queues.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { STALL_PROOF, start } from "../../kit/started.ts";
@@ -228,6 +229,33 @@ test("a step's span names its prefix and method, and each attempt of an alarm ha
   expect(pathsTo(spans(), "step plans/ start")).toEqual([
     "request > send_to_owner > step plans/ start",
   ]);
+});
+
+test("each call of a chain has one step span in its own trace, also if it runs in a later chain", async () => {
+  const spans = registerSdk();
+  const held = Promise.withResolvers<void>();
+  const methods = {
+    hold: method([], () => held.promise),
+    read: method([], () => inSpan("work", () => {})),
+    add: method([], (counter: { count: number }) => inSpan("work", () => ++counter.count)),
+  };
+  const Counter = actor({ prefix: "counters/", initial: { count: 0 }, methods });
+  const store = `sqlite:${await testFolder()}/hedgerow.db`;
+  const options = { ...STALL_PROOF, store, logger: silentLogger, shards: 3, actors: [Counter] };
+  const node = await start({ ...options, address: "127.0.0.1:0", tls: "none" });
+  const counter = node.actor(Counter, "7").with({ timeoutMs: 60_000 });
+  await counter.read(); // until then the node may not own the key
+  using waits = spyOn(KeyQueues.prototype, "waitOrJoin");
+  const holding = counter.hold();
+  const names = ["read", "add", "add"] as const;
+  const calls = names.map((name, i) => inSpan(`request ${i}`, async () => await counter[name]()));
+  await until("the calls wait", () => waits.mock.calls.length >= names.length);
+  held.resolve();
+  await Promise.all([holding, ...calls]);
+  const expected = names.map((name, i) => `request ${i} > send_to_owner > step counters/ ${name}`);
+  const pathsOf = (name: string) => pathsTo(spans(), name).filter((path) => path.startsWith("request"));
+  expect(pathsOf("work").sort()).toEqual(expected.map((path) => `${path} > work`));
+  expect(pathsOf("step counters/ add").sort()).toEqual(expected.slice(1));
 });
 
 test("each attempt of an alarm links to the step that has set it, also after a restart", async () => {

@@ -126,12 +126,12 @@ export class MessageRelay {
     isAttempt: boolean,
     {
       followers,
-      extraMs,
-    }: { readonly followers: WireFollower[]; readonly extraMs: number | undefined },
+      ...chain
+    }: { readonly followers: WireFollower[] } & Pick<OutgoingMessage, "extraMs" | "dropFollowers">,
   ): Promise<DeliveryReply> {
     const message = this.#keyMessageOf(data, context);
     Object.assign(message.fields, { step, followers });
-    return this.#relay(this.#toStateHandler, { ...message, extraMs }, isAttempt);
+    return this.#relay(this.#toStateHandler, { ...message, ...chain }, isAttempt);
   }
 
   /** Whether the process that has this key's alarm or queued call has begun to stop in order. */
@@ -214,7 +214,8 @@ export class MessageRelay {
         signal.throwIfAborted();
         const grant = this.#reachableGrant(to, message);
         if (grant === null) {
-          message.fields.followers?.splice(0); // their senders may leave meanwhile
+          message.fields.followers?.splice(0);
+          message.dropFollowers?.();
           await this.#waitForChange(to, message, waitsUntil);
           continue;
         }

@@ -31,6 +31,8 @@ export interface OutgoingMessage {
   readonly deadline: number;
   /** See `StepRequest.extraMs`. */
   readonly extraMs?: number | undefined;
+  /** See `StepRequest.dropFollowers`. */
+  readonly dropFollowers?: (() => void) | undefined;
   /** Aborts when the sender has left. */
   readonly signal: AbortSignal;
   /** Whether the process gets the message even after its sender has left. */

@@ -74,7 +74,7 @@ export class StepRelay implements StepRunner {
       context,
       stepInputOf(request),
       data === null || isQueued === true,
-      { followers, extraMs: request.extraMs },
+      { followers, extraMs: request.extraMs, dropFollowers: request.dropFollowers },
     );
     return chain ? outcomeOfChain(chain, followers.length + 1) : outcomeOfChange(reply, change);
   }

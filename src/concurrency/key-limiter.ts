@@ -2,7 +2,7 @@ import { HedgerowError } from "../errors.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { CALL_BOUNDS, CallLimiter } from "./call-limiter.ts";
-import { QueuePace } from "./queue-pace.ts";
+import { checkExpectedEnd, QueuePace } from "./queue-pace.ts";
 
 /** Maximum running calls of one key: two full chains, and half of a `CallLimiter`. */
 export const MAX_KEY_CALLS = CALL_BOUNDS.running / 2;
@@ -11,7 +11,12 @@ const MIN_BUSY_CALLS = MAX_KEY_CALLS / 2;
 /** Minimum milliseconds of one period of a key's pace. */
 const PERIOD_MS = 100;
 
-type Bind<T> = (work: () => Promise<T>) => () => Promise<T>;
+interface KeyCallOptions<T> {
+  /** That of `CallLimiter.run`. */
+  readonly bind?: (work: () => Promise<T>) => () => Promise<T>;
+  /** Runs outside the limit, in place of a refusal. For a call with an id, whose result its owner may have already. */
+  readonly ifRefused?: (() => Promise<T>) | undefined;
+}
 
 /** The calls of one key, while it has any. */
 interface KeyCalls {
@@ -35,13 +40,13 @@ export class KeyLimiter {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Throws `overloaded` if the call would wait for too long. `bind` is that of `CallLimiter.run`. */
+  /** Throws `overloaded` if the call would wait for too long. */
   async run<T>(
     key: string,
     operation: Operation,
     bytes: number,
     work: () => Promise<T>,
-    bind?: Bind<T>,
+    { bind, ifRefused }: KeyCallOptions<T> = {},
   ): Promise<T> {
     const calls = this.#byKey.getOrInsertComputed(key, () => ({
       running: 0,
@@ -51,7 +56,8 @@ export class KeyLimiter {
     if (calls.running < MAX_KEY_CALLS && calls.waiting === 0)
       return await this.#run(key, calls, work);
     calls.queue ??= this.#queueOf(calls);
-    calls.queue.pace.check(key, calls.running + calls.waiting, operation.remainingMs());
+    const { pace, limiter } = calls.queue;
+    const ahead = calls.running + calls.waiting;
     let isWaiting = true;
     const start = () => {
       isWaiting = false;
@@ -60,11 +66,16 @@ export class KeyLimiter {
     };
     calls.waiting++;
     try {
-      return await calls.queue.limiter.run(operation, bytes, start, bind);
+      checkExpectedEnd(key, ahead, (ahead + 1) * pace.msPerCall(), operation.remainingMs());
+      return await limiter.run(operation, bytes, start, bind);
+    } catch (error) {
+      if (!isWaiting || ifRefused === undefined || !HedgerowError.is(error, "overloaded"))
+        throw error;
     } finally {
       if (isWaiting) calls.waiting--;
       this.#dropIfUnused(key, calls);
     }
+    return await ifRefused();
   }
 
   async #run<T>(key: string, calls: KeyCalls, work: () => Promise<T>): Promise<T> {

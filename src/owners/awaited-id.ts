@@ -1,3 +1,4 @@
+import { MAX_TIMEOUT_MS } from "../rpc/limits.ts";
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
@@ -21,7 +22,8 @@ export class AwaitedId {
     private readonly sender: Operation,
     private readonly isAwaited: () => boolean,
   ) {
-    this.extraMs = MAX_TIMEOUTS * sender.timeoutMs;
+    const { timeoutMs } = sender;
+    this.extraMs = Math.max(0, Math.min(MAX_TIMEOUTS * timeoutMs, MAX_TIMEOUT_MS - timeoutMs));
   }
 
   /** Aborts when no caller waits any more. */

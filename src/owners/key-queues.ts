@@ -1,7 +1,6 @@
 import type { LostWorkerCheck } from "../api/step-runner.ts";
 import { HedgerowError } from "../errors.ts";
 import { Deadlines } from "../concurrency/deadlines.ts";
-import { QueuePace } from "../concurrency/queue-pace.ts";
 import { stepNameOf } from "../portable/actors/step-names.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";
@@ -9,6 +8,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import { ALARM_ID, alarmDepthOf, type CalledMessage, cycleOf } from "./callers.ts";
 import type { KeyTurn, TurnStage, TurnWork } from "./key-turn.ts";
 import { type ChainableCall, KeyWaiter, MAX_WAIT_SHARE, type WaiterHost } from "./key-waiter.ts";
+import { OverloadGuard } from "./overload-guard.ts";
 import { lateCommitError, storeUnavailableError } from "./store-errors.ts";
 import {
   behindStoreError,
@@ -16,20 +16,19 @@ import {
   cycleError,
   explainDelay,
   explainSilentHome,
+  lateTurnError,
+  type LongQueue,
   notDoneError,
   notStartedError,
   shortOfMemoryError,
   slotError,
   stuckHandlerError,
 } from "./turn-errors.ts";
+import { WaiterQueue } from "./waiter-queue.ts";
 import type { JoinableCall } from "./waiting-calls.ts";
 
 /** Maximum waiting messages of a node, for all keys together, unless its limit of calls is higher. */
 const MAX_WAITING = 10_000;
-/** Maximum waiting calls of one actor, which would otherwise fill its prefix's share of the node. */
-const MAX_KEY_WAITING = 2_560;
-/** Milliseconds after which a call beyond that limit may be sent again. */
-const KEY_FULL_MS = 250;
 /** Maximum messages of a state prefix behind alarms that wait for a slot. More would take all of a sender's 1,024 running calls. */
 const MAX_BEHIND_ALARMS = 256;
 const NO_CALLS: readonly JoinableCall[] = [];
@@ -58,10 +57,16 @@ interface KeyQueue {
   awaitingSlot: Set<KeyQueue> | null;
   /** Number of the calls that this turn has ended. */
   calls: number;
-  /** How fast the turns have passed since the key was last idle; null until one has. */
-  readonly pace: QueuePace | null;
-  /** In FIFO order; null until a message waits. */
-  waiters: Set<KeyWaiter> | null;
+  /** null until a message waits. */
+  backlog: Backlog | null;
+}
+
+/** What a key's turns pass on, until it is idle. */
+interface Backlog {
+  readonly waiters: WaiterQueue;
+  readonly overload: OverloadGuard;
+  /** The method of the message that has the turn. */
+  running: string | null;
 }
 
 /**
@@ -126,20 +131,25 @@ export class KeyQueues {
   ): Promise<KeyTurn | Uint8Array> {
     operation.check();
     moved.throwIfAborted();
-    const waiters = this.#admit(message, operation.remainingMs());
-    if (chainable !== undefined) this.#checkPace(message.key, chainable, operation.remainingMs());
+    const queue = this.#queueOf(message.key);
+    const { waiters, overload, running } = this.#admit(queue, message, operation.remainingMs());
+    const method = methodOf(message);
+    // A retry of a running call only waits for its record.
+    const isRetry = message.callId !== undefined && hasId(queue, message.callId.id);
+    if (chainable !== undefined && !isRetry)
+      overload.checkArrival(method ?? "", running, operation.remainingMs());
     const ahead = position === "first" ? 1 : waiters.size + 1;
     const since = this.clock.now();
     const waiter = new KeyWaiter(this.#host, {
       message,
+      method,
       operation,
       waiters,
       since,
       ahead,
       chainable,
     });
-    if (position === "first") prepend(waiters, waiter);
-    else waiters.add(waiter);
+    waiters.add(waiter, position);
     // A key has at most one alarm and one queued call that wait. No share limits those, so they must not fill the limit.
     const messages = message.id.startsWith(ALARM_ID) ? 0 : 1;
     this.#waiting += messages;
@@ -159,17 +169,26 @@ export class KeyQueues {
 
   /** Passes the caller's turn to other work of the same key, ahead of all waiters. The caller's `release` then does nothing. */
   passTo(message: CalledMessage): KeyTurn {
-    return this.#beginTurn(message, this.#queues.get(message.key)?.waiters ?? null);
+    return this.#beginTurn(message, this.#queues.get(message.key)?.backlog ?? null);
+  }
+
+  /** Whether the step of a call with this id is at its handler, or in its commit. */
+  isRunning(key: string, id: string): boolean {
+    const queue = this.#queues.get(key);
+    if (queue === undefined || !hasId(queue, id)) return false;
+    return queue.stage === "commit" || (queue.stage === "handler" && !this.explainWait(key));
   }
 
   /** Leaves out the turns of operators' calls. */
   busyKeys(): BusyKey[] {
     const now = this.clock.now();
     return [...this.#queues].flatMap(([key, queue]) => {
-      const { message, since, stage, stageSince, waiters } = queue;
+      const { message, since, stage, stageSince } = queue;
       const work = queue.work ?? (message.data && { data: message.data });
       if (work === undefined) return [];
-      const calls = [...(waiters ?? [])].filter((each) => each.message.data !== undefined);
+      const calls = waitersOf(queue)
+        .filter(({ method }) => method !== null)
+        .toArray();
       const longestWaitMs = calls.reduce((max, each) => Math.max(max, now - each.since), 0);
       return { key, work, since, stage, stageSince, waitingCalls: calls.length, longestWaitMs };
     });
@@ -180,9 +199,8 @@ export class KeyQueues {
     return this.#queues.get(key) as KeyQueue;
   }
 
-  /** Returns the waiters of the message's key. Throws if the message must not wait. */
-  #admit(message: CalledMessage, timeoutMs: number): Set<KeyWaiter> {
-    const queue = this.#queueOf(message.key);
+  /** Throws if the message must not wait. */
+  #admit(queue: KeyQueue, message: CalledMessage, timeoutMs: number): Backlog {
     const cycle = cycleOf(message, queue.message.id);
     if (cycle.length > 0 && cycle.every(({ awaits }) => awaits)) throw cycleError(cycle);
     if (queue.isStuck) throw this.#stuckError(queue);
@@ -192,25 +210,11 @@ export class KeyQueues {
       const problem = `${this.#maxWaiting} messages wait for their keys on this node already`;
       throw new HedgerowError("overloaded", `${problem}: try again later`);
     }
-    queue.waiters ??= new Set();
-    return queue.waiters;
-  }
-
-  /** Throws `overloaded` for a call that cannot end in time. A retry of the running call only waits for its record. */
-  #checkPace(key: string, { call: { callId, data } }: ChainableCall, timeoutMs: number): void {
-    const { message, waiters, pace } = this.#queueOf(key);
-    const { size = 0 } = waiters ?? {};
-    if (size === 0 || (callId !== undefined && callId.id === message.callId?.id)) return;
-    if (pace?.fits(size + 1, timeoutMs) === false) {
-      // The pace of slow methods says nothing about the calls of other ones.
-      const { names } = pace;
-      const measured = [...(waiters ?? [])].filter((each) => names.has(methodOf(each.message)));
-      const own = names.has(stepNameOf({ data })) ? 1 : 0;
-      pace.check(key, measured.length + own, timeoutMs);
-    }
-    if (size < MAX_KEY_WAITING) return;
-    const why = `${size} calls of ${JSON.stringify(key)} wait already: send fewer at once, or spread them over more keys`;
-    throw notStartedError("overloaded", why, KEY_FULL_MS);
+    if (queue.backlog !== null) return queue.backlog;
+    const waiters = new WaiterQueue();
+    const overload = new OverloadGuard(this.clock, message.key, waiters);
+    queue.backlog = { waiters, overload, running: methodOf(queue.message) };
+    return queue.backlog;
   }
 
   #enterStage(queue: KeyQueue, stage: TurnStage): void {
@@ -221,8 +225,8 @@ export class KeyQueues {
     if (stage !== "slot") return;
     const prefix = this.prefixOf(queue.message.key);
     queue.awaitingSlot = this.#awaitingSlot.getOrInsertComputed(prefix, () => new Set()).add(queue);
-    if (queue.waiters === null || behindAlarms(queue) <= MAX_BEHIND_ALARMS) return;
-    for (const waiter of queue.waiters)
+    if (queue.backlog === null || behindAlarms(queue) <= MAX_BEHIND_ALARMS) return;
+    for (const waiter of waitersOf(queue))
       waiter.fail(
         slotError(queue.message.key, (waiter.deadline - queue.stageSince) / MAX_WAIT_SHARE),
       );
@@ -230,7 +234,7 @@ export class KeyQueues {
 
   #beginTurn(
     message: CalledMessage,
-    waiters: Set<KeyWaiter> | null,
+    backlog: Backlog | null,
     waited: KeyWaiter | null = null,
   ): KeyTurn {
     const since = this.clock.now();
@@ -244,9 +248,9 @@ export class KeyQueues {
       worker: null,
       awaitingSlot: null,
       calls: 1,
-      pace: waiters && (this.#queues.get(message.key)?.pace ?? new QueuePace()),
-      waiters,
+      backlog,
     };
+    if (backlog !== null) backlog.running = waited?.method ?? null;
     this.#queues.set(message.key, queue);
     return {
       setLostWorkerCheck: (check) => {
@@ -258,58 +262,36 @@ export class KeyQueues {
       setWork: (work) => {
         queue.work = work;
       },
-      waitingCalls: () => (queue.waiters?.size ? frontCalls(queue.waiters) : NO_CALLS),
-      hasWaitingId: (id) =>
-        queue.waiters?.values().some(({ message }) => message.callId?.id === id) === true,
-      waitingMessages: () => queue.waiters?.size ?? 0,
+      waitingCalls: () => (queue.backlog?.waiters.size ? frontCalls(queue) : NO_CALLS),
+      hasWaitingId: (id) => waitersOf(queue).some(({ message }) => message.callId?.id === id),
+      waitingMessages: () => queue.backlog?.waiters.size ?? 0,
       waitingDepth: () =>
-        queue.waiters
-          ?.values()
-          .reduce((max, each) => Math.max(max, each.message.callers.length), 0) ?? 0,
+        waitersOf(queue).reduce((max, each) => Math.max(max, each.message.callers.length), 0),
       waitingAlarmDepth: () =>
-        [...(queue.waiters ?? [])].reduce(
-          (max, each) => Math.max(max, alarmDepthOf(each.message)),
-          0,
-        ),
+        waitersOf(queue).reduce((max, each) => Math.max(max, alarmDepthOf(each.message)), 0),
       explainTimeout: (timeout, timeoutMs, goesOn = false) =>
         this.#storeError(queue, timeoutMs, goesOn) ??
         (timeout.reason === "deadline" ? notDoneError(this.#explainDelay(queue, waited)) : timeout),
       markStuck: () => {
         queue.isStuck = true;
         const error = this.#stuckError(queue);
-        for (const waiter of queue.waiters ?? []) waiter.fail(error);
+        for (const waiter of waitersOf(queue)) waiter.fail(error);
       },
     };
   }
 
   #passTurn(queue: KeyQueue): void {
-    const { message, waiters } = queue;
+    const { message, backlog } = queue;
     queue.awaitingSlot?.delete(queue);
     if (this.#queues.get(message.key) !== queue) return;
-    queue.pace?.record(this.clock.now() - queue.since, queue.calls, methodOf(message));
-    this.#refuseLateCalls(queue);
-    const next = waiters?.values().next().value;
+    backlog?.overload.onTurnEnd(backlog.running, this.clock.now() - queue.since, queue.calls);
+    const next = backlog?.waiters.values().next().value;
     if (next === undefined) {
       this.#queues.delete(message.key);
       return;
     }
-    waiters?.delete(next);
-    next.resolve(this.#beginTurn(next.message, waiters, next));
-  }
-
-  /** Refuses the first calls while they have too little time for a step, and others wait. Each would waste its turn. */
-  #refuseLateCalls({ message, waiters, pace }: KeyQueue): void {
-    if (waiters === null || pace === null) return;
-    for (const waiter of waiters) {
-      const leftMs = waiter.asCall?.remainingMs() ?? Infinity;
-      const { id } = waiter.message.callId ?? {};
-      const hasRecord = id !== undefined && id === message.callId?.id;
-      if (waiters.size === 1 || leftMs >= pace.neededMs || hasRecord) return;
-      if (!pace.names.has(methodOf(waiter.message))) return;
-      const waitedMs = Math.round(this.clock.now() - waiter.since);
-      const why = explainDelay({ key: message.key, ahead: waiter.ahead, waitedMs });
-      waiter.fail(notStartedError("overloaded", why, Math.ceil(leftMs) + 1));
-    }
+    backlog?.waiters.delete(next);
+    next.resolve(this.#beginTurn(next.message, backlog, next));
   }
 
   /** Describes the turn's wait for the database, if that has taken half of `timeoutMs`; else null. */
@@ -340,7 +322,11 @@ export class KeyQueues {
       return slotError(message.key, (1 - MAX_WAIT_SHARE) * timeoutMs, fullWorkers);
     if (queue.stage === "memory") return shortOfMemoryError(message.key, timeoutMs);
     const blocked = this.#blockedError(queue, timeoutMs);
-    return blocked ?? notStartedError("timeout", this.#explainDelay(queue, waiter));
+    if (blocked !== null) return blocked;
+    const longQueue =
+      waiter.asCall && !queue.worker?.silentHome() && this.#longQueueOf(queue, waiter);
+    if (longQueue) return lateTurnError(longQueue, (1 - MAX_WAIT_SHARE) * timeoutMs);
+    return notStartedError("timeout", this.#explainDelay(queue, waiter));
   }
 
   #storeError(queue: KeyQueue, timeoutMs: number, goesOn: boolean): HedgerowError | null {
@@ -350,16 +336,18 @@ export class KeyQueues {
     return errorOf(`sendToOwner: ${problem}`);
   }
 
-  /** Blames the present turn if it has taken half of the waiter's time, and else the turns before it. */
   #explainDelay(queue: KeyQueue, waiter: KeyWaiter | null): string {
     const silentHome = queue.worker?.silentHome();
     if (silentHome) return explainSilentHome(queue.message.key, silentHome);
-    const handler = this.#handlerOf(queue);
+    return explainDelay((waiter && this.#longQueueOf(queue, waiter)) ?? this.#handlerOf(queue));
+  }
+
+  /** Blames the turns before the present one; null if that has taken half of the waiter's time. */
+  #longQueueOf(queue: KeyQueue, { message, since, ahead }: KeyWaiter): LongQueue | null {
     const now = this.clock.now();
-    if (waiter === null || handler.busyMs >= (now - waiter.since) / 2) return explainDelay(handler);
-    const waitedUntil = waiter.message === queue.message ? queue.since : now;
-    const waitedMs = Math.round(waitedUntil - waiter.since);
-    return explainDelay({ key: handler.key, ahead: waiter.ahead, waitedMs });
+    if (now - queue.since >= (now - since) / 2) return null;
+    const waitedUntil = message === queue.message ? queue.since : now;
+    return { key: message.key, ahead, waitedMs: Math.round(waitedUntil - since) };
   }
 
   #handlerOf({ message: { key, id, data }, since, work }: KeyQueue): BusyHandler {
@@ -371,25 +359,28 @@ export class KeyQueues {
 
 /** Number of the messages of the queue's prefix that are behind alarms without a slot; 0 if the queue awaits none. */
 function behindAlarms({ awaitingSlot }: KeyQueue): number {
-  return awaitingSlot?.values().reduce((sum, { waiters }) => sum + (waiters?.size ?? 0), 0) ?? 0;
+  return (
+    awaitingSlot?.values().reduce((sum, { backlog }) => sum + (backlog?.waiters.size ?? 0), 0) ?? 0
+  );
 }
 
-function* frontCalls(waiters: ReadonlySet<KeyWaiter>): Generator<JoinableCall> {
-  for (const { asCall } of waiters) {
+function waitersOf({ backlog }: KeyQueue): IteratorObject<KeyWaiter, undefined> {
+  return backlog?.waiters.values() ?? Iterator.from([]);
+}
+
+function* frontCalls(queue: KeyQueue): Generator<JoinableCall> {
+  for (const { asCall } of waitersOf(queue)) {
     if (asCall === undefined) return;
     yield asCall;
   }
 }
 
-const METHODS = new WeakMap<CalledMessage, string>();
-
-/** Empty for other work than a call of a method. */
-function methodOf(message: CalledMessage): string {
-  return METHODS.getOrInsertComputed(message, stepNameOf);
+/** Empty if the message names no method; null for other work than a message. */
+function methodOf(message: CalledMessage): string | null {
+  return message.data === undefined ? null : stepNameOf(message);
 }
 
-function prepend(waiters: Set<KeyWaiter>, first: KeyWaiter): void {
-  const all = [first, ...waiters];
-  waiters.clear();
-  for (const waiter of all) waiters.add(waiter);
+/** Whether the call that has the turn has this id, or a call that has joined its chain. */
+function hasId({ message, backlog }: KeyQueue, id: string): boolean {
+  return message.callId?.id === id || backlog?.waiters.joinedIds.has(id) === true;
 }

@@ -98,7 +98,8 @@ export class KeySender {
     const limited = () => this.#limiterOf(message).run(operation, length, deliver);
     // The calls of a key may all be waiting for the handler that makes this one.
     if (message.callers.length > 0) return await limited();
-    return await this.#keyCalls.run(key, operation, length, limited);
+    const ifRefused = message.callId && deliver;
+    return await this.#keyCalls.run(key, operation, length, limited, { ifRefused });
   }
 
   #held({ key }: KeyMessage, operation: Operation): Promise<void> | undefined {

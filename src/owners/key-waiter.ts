@@ -4,6 +4,7 @@ import type { Operation } from "../runtime/operation.ts";
 import type { CalledMessage } from "./callers.ts";
 import type { KeyTurn } from "./key-turn.ts";
 import { notDoneError } from "./turn-errors.ts";
+import type { WaiterQueue } from "./waiter-queue.ts";
 import type { JoinableCall } from "./waiting-calls.ts";
 
 /** Share of its timeout after which a waiting message fails, early enough for its sender to get the cause. */
@@ -22,16 +23,18 @@ export interface WaiterHost {
   onSettled(waiter: KeyWaiter): void;
 }
 
-interface KeyWaiterOptions extends Pick<KeyWaiter, "message" | "since" | "ahead"> {
+interface KeyWaiterOptions extends Pick<KeyWaiter, "message" | "method" | "since" | "ahead"> {
   readonly operation: Operation;
   /** The key's queue. The caller adds the waiter to it. */
-  readonly waiters: Set<KeyWaiter>;
+  readonly waiters: WaiterQueue;
   readonly chainable: ChainableCall | undefined;
 }
 
 /** A message that waits for its key's turn. A call of an actor may instead get its verdict from a chain. */
 export class KeyWaiter implements Expiring {
   readonly message: CalledMessage;
+  /** Empty if the message names no method; null for other work than a message. */
+  readonly method: string | null;
   readonly since: number;
   /** Number of the key's messages that were before it when it began to wait. */
   readonly ahead: number;
@@ -39,7 +42,7 @@ export class KeyWaiter implements Expiring {
   /** Present for a call of an actor. */
   readonly asCall: JoinableCall | undefined;
   readonly #operation: Operation;
-  readonly #waiters: Set<KeyWaiter>;
+  readonly #waiters: WaiterQueue;
   readonly #timeoutMs: number;
   readonly #result = Promise.withResolvers<KeyTurn | Uint8Array>();
   /** null unless the call is in a chain. `deferred` is the first error of `fail` since it has joined. */
@@ -47,9 +50,10 @@ export class KeyWaiter implements Expiring {
 
   constructor(
     private readonly host: WaiterHost,
-    { message, operation, waiters, since, ahead, chainable }: KeyWaiterOptions,
+    { message, method, operation, waiters, since, ahead, chainable }: KeyWaiterOptions,
   ) {
     this.message = message;
+    this.method = method;
     this.since = since;
     this.ahead = ahead;
     this.#operation = operation;
@@ -59,9 +63,7 @@ export class KeyWaiter implements Expiring {
     this.asCall = chainable && {
       ...chainable,
       remainingMs: () => (waiters.has(this) ? operation.remainingMs() : 0),
-      join: () => {
-        this.#joined = {};
-      },
+      join: () => this.#joinChain(),
       settle: (verdict) => this.#settle(verdict),
       leave: () => this.#leaveChain(),
     };
@@ -105,7 +107,13 @@ export class KeyWaiter implements Expiring {
     else if (this.#waiters.delete(this)) this.#result.resolve(verdict);
   }
 
+  #joinChain(): void {
+    this.#joined = {};
+    if (this.message.callId !== undefined) this.#waiters.joinedIds.add(this.message.callId.id);
+  }
+
   #leaveChain(): void {
+    if (this.message.callId !== undefined) this.#waiters.joinedIds.delete(this.message.callId.id);
     const { deferred } = this.#joined ?? {};
     this.#joined = null;
     if (deferred !== undefined) this.end(deferred);

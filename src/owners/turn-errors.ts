@@ -51,6 +51,23 @@ export function explainDelay(cause: BusyHandler | LongQueue): string {
   return `${problem}: send fewer at once, spread them over more keys, or make the handler faster`;
 }
 
+/** The error of an actor's call that has spent its time in the queue. The delay keeps its senders from another attempt. */
+export function lateTurnError(cause: LongQueue, restMs: number): HedgerowError {
+  return notStartedError("overloaded", explainDelay(cause), Math.ceil(restMs) + CALLER_MARGIN_MS);
+}
+
+/** Replaces an error that says that nothing was done, while the step of an earlier call with the id runs. */
+export function runningIdError(key: string, id: string): HedgerowError {
+  const problem = `an earlier call of ${JSON.stringify(key)} with the id ${JSON.stringify(id)} still runs, and may be stored`;
+  return notDoneError(`${problem}: call again with the same id`);
+}
+
+/** The error of a refused call with an id, if its time has ended before its record was read. */
+export function unreadRecordError(key: string): HedgerowError {
+  const problem = `${JSON.stringify(key)} is overloaded, and has not found out whether an earlier call with this id is stored`;
+  return notDoneError(`${problem}: call again with the same id`);
+}
+
 /** Says that a message is late since its step, or the one before it, is at a node that does not respond. */
 export function explainSilentHome(key: string, home: string): string {
   const problem = `${home}, the node of the worker that runs the step of ${JSON.stringify(key)}, is silent`;

@@ -90,7 +90,7 @@ test("a slow call delays no other key's reply in its request, also behind nginx 
     slow.push(waiting);
     expect(await fast).toBe(i + 1);
   }
-  expect(proxy.batches[0]?.calls).toHaveLength(2);
+  expect(proxy.batches.at(-1)?.calls).toHaveLength(2);
   await until("all slow calls run", () => signals.size === urls.length);
   finish();
   await Promise.all(slow);
@@ -150,6 +150,17 @@ test("behind a proxy that forwards each batch and then responds with 404, each c
     const calls = await together(() => startAll((i) => counter(i).add(), 2));
     expect(await Promise.all(calls)).toEqual([count, count]);
   }
+});
+
+test("a call's step goes on after its timeout while a retry waits, and runs once", async () => {
+  const { counter, signals, finish } = await start();
+  const call = (timeoutMs: number) =>
+    outcomeOf(counter("slow").with({ id: "one", timeoutMs }).wait());
+  const [first, retry] = [call(2_000), call(60_000)];
+  const signal = await until("the handler runs", () => signals.get("counters/slow"));
+  expect(await first).not.toBe("ok");
+  finish();
+  expect([await retry, signals.get("counters/slow") === signal]).toEqual(["ok", true]);
 });
 
 test("at a node of the last release concurrent calls run once, and after one batch they go singly", async () => {

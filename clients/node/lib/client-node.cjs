@@ -7230,7 +7230,7 @@ function protocolClientOf(callOf) {
 }
 
 // src/client/transport/calls.ts
-var import_protobuf9 = require("@bufbuild/protobuf");
+var import_protobuf10 = require("@bufbuild/protobuf");
 var import_wkt10 = require("@bufbuild/protobuf/wkt");
 
 // src/rpc/acknowledgement.ts
@@ -7926,41 +7926,47 @@ function notStartedError({ what, timeoutMs }) {
 // src/concurrency/queue-pace.ts
 var PERIODS = { kept: 16, min: 4 };
 var MAX_EXPECTED_SHARE = 0.75;
-var PERIOD_MARGIN = 2;
 
 class QueuePace {
   #periods = [];
-  #msPerCall = 0;
-  #msPerPeriod = 0;
-  get neededMs() {
-    return PERIOD_MARGIN * this.#msPerPeriod;
-  }
+  #estimates = null;
   record(ms, calls, name = "") {
-    const periods = this.#periods;
-    if (periods.push({ ms, calls, name }) > PERIODS.kept)
-      periods.shift();
-    if (periods.length < PERIODS.min)
-      return;
-    const longest = periods.reduce((a, b) => b.ms / b.calls > a.ms / a.calls ? b : a);
-    const sumMs = periods.reduce((sum, each) => sum + each.ms, -longest.ms);
-    this.#msPerPeriod = sumMs / (periods.length - 1);
-    this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
+    if (this.#periods.push({ ms, calls, name }) > PERIODS.kept)
+      this.#periods.shift();
+    this.#estimates = null;
   }
-  get names() {
-    return new Set(this.#periods.map(({ name }) => name));
+  get estimates() {
+    this.#estimates ??= estimatesOf(this.#periods);
+    return this.#estimates;
   }
-  fits(ahead, timeoutMs) {
-    return (ahead + 1) * this.#msPerCall <= MAX_EXPECTED_SHARE * timeoutMs;
+  msPerCall(name = "") {
+    return this.estimates.get(name)?.msPerCall ?? 0;
   }
-  check(key, ahead, timeoutMs) {
-    if (this.fits(ahead, timeoutMs))
-      return;
-    const expectedMs = (ahead + 1) * this.#msPerCall;
-    const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
-    const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
-    const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
-    throw new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
+}
+function estimatesOf(all) {
+  const estimates = new Map;
+  if (all.length < PERIODS.min)
+    return estimates;
+  for (const name of new Set(all.map((period) => period.name))) {
+    const periods = all.filter((period) => period.name === name);
+    if (periods.length === 1)
+      continue;
+    const slowest = periods.reduce((a, b) => b.ms / b.calls > a.ms / a.calls ? b : a);
+    const ms = periods.reduce((sum, each) => sum + each.ms, -slowest.ms);
+    const calls = periods.reduce((sum, each) => sum + each.calls, -slowest.calls);
+    estimates.set(name, { msPerCall: ms / calls, msPerPeriod: ms / (periods.length - 1) });
   }
+  return estimates;
+}
+function checkExpectedEnd(key, ahead, expectedMs, timeoutMs) {
+  if (expectedMs > MAX_EXPECTED_SHARE * timeoutMs)
+    throw longQueueError(key, ahead, expectedMs, timeoutMs);
+}
+function longQueueError(key, ahead, expectedMs, timeoutMs) {
+  const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
+  const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
+  const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
+  return new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
 }
 
 // src/concurrency/key-limiter.ts
@@ -7974,7 +7980,7 @@ class KeyLimiter {
   constructor(clock) {
     this.clock = clock;
   }
-  async run(key, operation, bytes, work, bind) {
+  async run(key, operation, bytes, work, { bind, ifRefused } = {}) {
     const calls = this.#byKey.getOrInsertComputed(key, () => ({
       running: 0,
       queue: null,
@@ -7983,7 +7989,8 @@ class KeyLimiter {
     if (calls.running < MAX_KEY_CALLS && calls.waiting === 0)
       return await this.#run(key, calls, work);
     calls.queue ??= this.#queueOf(calls);
-    calls.queue.pace.check(key, calls.running + calls.waiting, operation.remainingMs());
+    const { pace, limiter } = calls.queue;
+    const ahead = calls.running + calls.waiting;
     let isWaiting = true;
     const start = () => {
       isWaiting = false;
@@ -7992,12 +7999,17 @@ class KeyLimiter {
     };
     calls.waiting++;
     try {
-      return await calls.queue.limiter.run(operation, bytes, start, bind);
+      checkExpectedEnd(key, ahead, (ahead + 1) * pace.msPerCall(), operation.remainingMs());
+      return await limiter.run(operation, bytes, start, bind);
+    } catch (error) {
+      if (!isWaiting || ifRefused === undefined || !HedgerowError.is(error, "overloaded"))
+        throw error;
     } finally {
       if (isWaiting)
         calls.waiting--;
       this.#dropIfUnused(key, calls);
     }
+    return await ifRefused();
   }
   async #run(key, calls, work) {
     calls.running++;
@@ -8102,7 +8114,8 @@ class CallLimiters {
     if (!TO_OWNERS.has(called))
       return limited();
     const { key } = request;
-    return this.#keys.run(key, operation, 0, limited, inCurrentContext);
+    const ifRefused = called === method.sendToOwnerOnce ? call : undefined;
+    return this.#keys.run(key, operation, 0, limited, { bind: inCurrentContext, ifRefused });
   }
   #limiterOf(called, request) {
     if (!LIMITED.has(called))
@@ -8881,7 +8894,7 @@ class SentBatch {
     return this.#received === "stream" && isRefusalInStream(thrown, error);
   }
   get #mayBeErrorPage() {
-    return this.options.actors?.wasServed === true && mayFollowForwarding(this.#status);
+    return this.options.actors !== undefined && mayFollowForwarding(this.#status);
   }
 }
 function shortStreamError() {
@@ -8917,6 +8930,30 @@ function sendBatchOfOne(clock, shutdown, options, call, onHeader) {
   });
 }
 
+// src/client/transport/sharing/batch-probe.ts
+var import_protobuf8 = require("@bufbuild/protobuf");
+var PROBE_TIMEOUT_MS = 5000;
+async function probeBatches(clock, shutdown, method, { connection, authorization }) {
+  let __stack = [];
+  try {
+    const probe = __using(__stack, new Operation(clock, method.name, {}, PROBE_TIMEOUT_MS, shutdown), 0);
+    try {
+      const authorized = withAuthorization(connection, authorization);
+      const { message } = await plainStream(authorized, method, import_protobuf8.create(method.input), probe.signal);
+      for await (const _ of message)
+        ;
+      return true;
+    } catch {
+      probe.abandon();
+      return false;
+    }
+  } catch (_catch) {
+    var _err = _catch, _hasErr = 1;
+  } finally {
+    __callDispose(__stack, _err, _hasErr);
+  }
+}
+
 // src/client/transport/sharing/call-queue.ts
 var MAX_IN_FLIGHT = 2;
 var LATE_MS = 20;
@@ -8948,7 +8985,7 @@ class CallQueue {
   #sentCalls = 0;
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
-  #hasServedActors = false;
+  #isProbed = false;
   #pace;
   constructor(runtime, method, shutdown, isForActors) {
     this.runtime = runtime;
@@ -8997,12 +9034,20 @@ class CallQueue {
     }
     const calls = this.#queued.filter((call) => call.confirmWanted());
     this.#queued = [];
+    if (this.isForActors && calls.length > 1 && !this.#isProbed && !this.#isRefused)
+      this.#probe(calls[0]);
     if (this.#isRefused)
       for (const call of calls)
         call.sendAlone();
     else
       for (const batch of batchesOf(calls))
         this.#send(batch, now);
+  }
+  async #probe({ options }) {
+    this.#onRefused();
+    this.#isProbed = await probeBatches(this.runtime.clock, this.shutdown, this.method, options);
+    if (this.#isProbed)
+      this.#refusedAt = Number.NEGATIVE_INFINITY;
   }
   #freeAt() {
     const { maxInFlight, lateMs, fullLoadCalls } = this.#pace;
@@ -9028,14 +9073,15 @@ class CallQueue {
       return void first.sendAlone().then(onEnd);
     const { method, shutdown } = this;
     const { clock, random } = this.runtime;
-    const onRefused = () => {
-      this.#refusedAt = clock.now();
-    };
-    const actors = this.isForActors ? { random, wasServed: this.#hasServedActors, onResults: this.#onActorResults } : undefined;
+    const onRefused = this.#onRefused;
+    const actors = this.isForActors ? { random, onResults: this.#onActorResults } : undefined;
     new SentBatch({ clock, method, shutdown, onEnd, onRefused, actors }, calls).send();
   }
+  #onRefused = () => {
+    this.#refusedAt = this.runtime.clock.now();
+    this.#isProbed = false;
+  };
   #onActorResults = () => {
-    this.#hasServedActors = true;
     this.#batchEndedAt = this.runtime.clock.now();
   };
 }
@@ -9084,7 +9130,7 @@ class SharedRequests {
 }
 
 // src/client/transport/watch-opener.ts
-var import_protobuf8 = require("@bufbuild/protobuf");
+var import_protobuf9 = require("@bufbuild/protobuf");
 class WatchOpener {
   options;
   constructor(options) {
@@ -9098,7 +9144,7 @@ class WatchOpener {
       const begin = (ms) => new Operation(clock, method.name, { signal }, ms, shutdown);
       const opening = __using(__stack, begin(Math.min(timeoutMs, rules.timeoutMs ?? Infinity) + graceMs), 0);
       const deadline = clock.now() + timeoutMs + graceMs;
-      const request = import_protobuf8.create(method.input, given);
+      const request = import_protobuf9.create(method.input, given);
       let lastUrl = "";
       const attempt = async (url, attemptMs) => {
         lastUrl = url;
@@ -9191,13 +9237,13 @@ class Calls {
     return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, shared);
   }
   unary(method, given, options) {
-    const request = this.#withId(method, import_protobuf9.create(method.input, given));
+    const request = this.#withId(method, import_protobuf10.create(method.input, given));
     if (options.onlyAt)
       return this.#attemptOnce(options.onlyAt, method, request, options);
     return this.#call(method, request, options, (send) => send(request));
   }
   get(given, options) {
-    const request = import_protobuf9.create(GetRequestSchema, given);
+    const request = import_protobuf10.create(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, request, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
   }
   get positionReads() {
@@ -9333,7 +9379,7 @@ class Calls {
   }
   async #fetchValidUntil({ headers }, operation) {
     const { status } = HedgerowService.method;
-    const request = import_protobuf9.create(status.input, { askLogTime: true });
+    const request = import_protobuf10.create(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
       this.#shared.logTime.update(microsOf(logTime));
@@ -9346,7 +9392,7 @@ class Calls {
   async #send(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
     const requestNow = () => options.acquisition?.mayWait === true ? acquisitionAfter(request, Math.floor(operation.timeoutMs - operation.remainingMs())) : request;
-    const hasId = import_protobuf9.isMessage(request, SendToOwnerOnceRequestSchema);
+    const hasId = import_protobuf10.isMessage(request, SendToOwnerOnceRequestSchema);
     const senderWithin = (within) => (url, timeoutMs, isDuplicate = false) => {
       const given = hasId && isDuplicate ? { ...options, isAlone: true } : options;
       return this.#attempt(url, method, requestNow(), timeoutMs, given, within);
@@ -9396,7 +9442,7 @@ class Calls {
   }
 }
 function awaitedBy(write, starts) {
-  if (import_protobuf9.isMessage(write, TransactRequestSchema))
+  if (import_protobuf10.isMessage(write, TransactRequestSchema))
     return starts.before([...write.puts.map(({ key }) => key), ...write.deletes]);
   const { key, prefix } = write;
   return starts.before([key], prefix);
@@ -9483,9 +9529,9 @@ async function* reopenedWhenRefused(clock, open) {
 }
 
 // src/client/transport/subscribe.ts
-var import_protobuf10 = require("@bufbuild/protobuf");
+var import_protobuf11 = require("@bufbuild/protobuf");
 async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...options }, confirmationMs, onOutage) {
-  const { topic, heartbeats, resumable } = import_protobuf10.create(SubscribeRequestSchema, given);
+  const { topic, heartbeats, resumable } = import_protobuf11.create(SubscribeRequestSchema, given);
   let { resumeToken } = given;
   let state = "unconfirmed";
   let interruptedAt = 0;
@@ -9524,9 +9570,9 @@ function isOutage(error) {
 }
 
 // src/client/transport/watch-log.ts
-var import_protobuf11 = require("@bufbuild/protobuf");
+var import_protobuf12 = require("@bufbuild/protobuf");
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, start, readAgain, ...options }) {
-  const { key, fromId } = import_protobuf11.create(WatchLogRequestSchema, given);
+  const { key, fromId } = import_protobuf12.create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const callNow = () => {
     const { signal, headers } = options;
@@ -9538,7 +9584,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, s
   if (fromId === undefined)
     position.begin(await (start ?? readNewest()));
   if (initial && position.current)
-    yield import_protobuf11.create(WatchLogResponseSchema, { entry: position.current });
+    yield import_protobuf12.create(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
   const request = () => {
     const { fromId, lastVersion } = position;
@@ -9620,9 +9666,9 @@ function compare2(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-var import_protobuf12 = require("@bufbuild/protobuf");
+var import_protobuf13 = require("@bufbuild/protobuf");
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = import_protobuf12.create(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = import_protobuf13.create(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -9751,7 +9797,7 @@ function checkUrl(given) {
 }
 
 // src/client/transport/check-request.ts
-var import_protobuf13 = require("@bufbuild/protobuf");
+var import_protobuf14 = require("@bufbuild/protobuf");
 function checkRequest(method, request) {
   const faults = [];
   findInMessage(method.input, request ?? {}, "", faults);
@@ -9807,7 +9853,7 @@ function findInField(field, given, path, faults) {
 }
 function findInValue(field, given, path, faults) {
   if (field.message === undefined) {
-    const [fix, is] = SCALARS[field.scalar ?? import_protobuf13.ScalarType.INT32] ?? WHOLE_NUMBER;
+    const [fix, is] = SCALARS[field.scalar ?? import_protobuf14.ScalarType.INT32] ?? WHOLE_NUMBER;
     if (!is(given))
       faults.push(wrongType(path, given, fix));
   } else {
@@ -9820,14 +9866,14 @@ var LONG_NUMBER = [
   (given) => typeof given === "bigint" || Number.isSafeInteger(given)
 ];
 var SCALARS = {
-  [import_protobuf13.ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
-  [import_protobuf13.ScalarType.BYTES]: [
+  [import_protobuf14.ScalarType.STRING]: ["a string", (given) => typeof given === "string" && given.isWellFormed()],
+  [import_protobuf14.ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1
   ],
-  [import_protobuf13.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
-  [import_protobuf13.ScalarType.INT64]: LONG_NUMBER,
-  [import_protobuf13.ScalarType.UINT64]: LONG_NUMBER
+  [import_protobuf14.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean"],
+  [import_protobuf14.ScalarType.INT64]: LONG_NUMBER,
+  [import_protobuf14.ScalarType.UINT64]: LONG_NUMBER
 };
 function wrongType(path, given, fix) {
   const isBrokenText = typeof given === "string" && fix === "a string";
@@ -12369,7 +12415,7 @@ function repliesOf({ node, messages, failure }) {
 async function* noReplies() {}
 
 // src/client/transport/feed/client-feed.ts
-var import_protobuf15 = require("@bufbuild/protobuf");
+var import_protobuf16 = require("@bufbuild/protobuf");
 
 // src/client/transport/stream-freshness.ts
 var import_wkt16 = require("@bufbuild/protobuf/wkt");
@@ -12715,7 +12761,7 @@ class StreamFreshness {
 }
 
 // src/client/transport/feed/feed-requests.ts
-var import_protobuf14 = require("@bufbuild/protobuf");
+var import_protobuf15 = require("@bufbuild/protobuf");
 var { watchFeed, changeFeed } = HedgerowService.method;
 
 class FeedRequestFailure {
@@ -12730,7 +12776,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
   const observer = new StatusObserver(withIdleTimeout(connection.http, clock));
   let received = "no stream";
   try {
-    const request = import_protobuf14.create(watchFeed.input, { add });
+    const request = import_protobuf15.create(watchFeed.input, { add });
     const observed = { ...connection, http: observer.http };
     const { header, body } = await openPlainStream(observed, watchFeed, request, operation.signal);
     received = "stream";
@@ -12750,7 +12796,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
 async function sendFeedChange(connection, change, attempt) {
   const observer = new StatusObserver(connection.http);
   try {
-    const request = codecOf(changeFeed).request.serialize(import_protobuf14.create(changeFeed.input, change));
+    const request = codecOf(changeFeed).request.serialize(import_protobuf15.create(changeFeed.input, change));
     await plainCall({ ...connection, http: observer.http }, changeFeed, request, attempt);
   } catch (thrown) {
     throw observer.failureWith(failureOf(thrown));
@@ -13014,7 +13060,7 @@ class ClientFeed {
     return this.#freshness;
   }
   add(request, requestBytes, maxUnreadBytes, operation) {
-    const wire = import_protobuf15.create(FeedItemSchema, { id: ++this.#lastId, request });
+    const wire = import_protobuf16.create(FeedItemSchema, { id: ++this.#lastId, request });
     const item = new ItemStream(this, wire, maxUnreadBytes, operation);
     this.#items.set(wire.id, item);
     this.#changes.add(wire, requestBytes);
@@ -13239,7 +13285,7 @@ function overheadOf({ case: kind, value }) {
   return RESPONSE_OVERHEAD_BYTES * (1 + (kind === "prefix" ? value.entries.length : 1));
 }
 function heartbeatOf({ request }) {
-  return request.case === "prefix" ? import_protobuf15.create(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : import_protobuf15.create(WatchLogResponseSchema);
+  return request.case === "prefix" ? import_protobuf16.create(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : import_protobuf16.create(WatchLogResponseSchema);
 }
 function bytesOfIds(ids) {
   let bytes = 0;
@@ -15563,7 +15609,7 @@ class HandlerPacer {
 }
 
 // src/client/attach/handler-results.ts
-var import_protobuf16 = require("@bufbuild/protobuf");
+var import_protobuf17 = require("@bufbuild/protobuf");
 var MAX_FAILURE_CHARACTERS = 500;
 function replyResult(value, maxBytes) {
   checkBytes("reply", value, maxBytes);
@@ -15608,8 +15654,8 @@ function wireChangeOf(outcome) {
     alarmInMs,
     alarmAtMs,
     cancelAlarm,
-    namedAlarms: changes && import_protobuf16.create(NamedAlarmChangesSchema, { changes }),
-    startedActivities: outcome.startedActivities?.map((each) => import_protobuf16.create(ActivityStartSchema, each)) ?? [],
+    namedAlarms: changes && import_protobuf17.create(NamedAlarmChangesSchema, { changes }),
+    startedActivities: outcome.startedActivities?.map((each) => import_protobuf17.create(ActivityStartSchema, each)) ?? [],
     canceledActivities: [...outcome.canceledActivities ?? []],
     delete: deletes
   };
@@ -16415,7 +16461,7 @@ function attachmentCallsOf(repeating) {
 }
 
 // src/portable/activities/activity-worker.ts
-var import_protobuf19 = require("@bufbuild/protobuf");
+var import_protobuf20 = require("@bufbuild/protobuf");
 var import_wkt20 = require("@bufbuild/protobuf/wkt");
 
 // src/portable/activities/call-failures.ts
@@ -16454,7 +16500,7 @@ class CallFailures {
 }
 
 // src/portable/activities/outcome-sender.ts
-var import_protobuf17 = require("@bufbuild/protobuf");
+var import_protobuf18 = require("@bufbuild/protobuf");
 var MAX_IN_FLIGHT3 = 4;
 var MAX_CHARACTERS = 512 * 1024;
 var TIMEOUT_MS = { first: 2000, longest: 16000 };
@@ -16528,7 +16574,7 @@ class OutcomeSender {
     let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
-        await this.calls.finish(import_protobuf17.create(FinishActivitiesRequestSchema, { attempts }), {
+        await this.calls.finish(import_protobuf18.create(FinishActivitiesRequestSchema, { attempts }), {
           timeoutMs,
           signal
         });
@@ -16564,7 +16610,7 @@ function withoutResult(attempt) {
 }
 
 // src/portable/activities/worker-attempt.ts
-var import_protobuf18 = require("@bufbuild/protobuf");
+var import_protobuf19 = require("@bufbuild/protobuf");
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
 var MAX_FAILURE_CHARACTERS2 = 500;
@@ -16648,7 +16694,7 @@ class WorkerAttempt {
     if (rejection === null)
       return failureOf2(thrown);
     const { code, text } = rejection;
-    return { case: "rejection", value: import_protobuf18.create(RejectionSchema, { code, text }) };
+    return { case: "rejection", value: import_protobuf19.create(RejectionSchema, { code, text }) };
   }
   #onTimeout() {
     const problem = `not done within ${this.offered.declared.policy.timeoutMs} ms`;
@@ -16828,7 +16874,7 @@ class ActivityWorker {
     const listedSince = this.options.runtime.clock.now() - FAILED_FOR_MS;
     this.#failed = this.#failed.filter(({ at }) => at > listedSince).slice(-MAX_FAILED_SEQUENCES);
     const isUrgent = isClosing && !this.#hasWithdrawn;
-    return import_protobuf19.create(AcquireActivitiesRequestSchema, {
+    return import_protobuf20.create(AcquireActivitiesRequestSchema, {
       worker: this.#id,
       process: truncate(this.options.process, MAX_PROCESS_CHARACTERS),
       sequence: ++this.#sequence,

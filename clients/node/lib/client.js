@@ -6898,7 +6898,7 @@ function protocolClientOf(callOf) {
 
 // src/client/transport/calls.ts
 import {
-  create as create8,
+  create as create9,
   isMessage as isMessage3
 } from "@bufbuild/protobuf";
 import { durationMs as durationMs7 } from "@bufbuild/protobuf/wkt";
@@ -7598,41 +7598,47 @@ function notStartedError({ what, timeoutMs }) {
 // src/concurrency/queue-pace.ts
 var PERIODS = { kept: 16, min: 4 };
 var MAX_EXPECTED_SHARE = 0.75;
-var PERIOD_MARGIN = 2;
 
 class QueuePace {
   #periods = [];
-  #msPerCall = 0;
-  #msPerPeriod = 0;
-  get neededMs() {
-    return PERIOD_MARGIN * this.#msPerPeriod;
-  }
+  #estimates = null;
   record(ms, calls, name = "") {
-    const periods = this.#periods;
-    if (periods.push({ ms, calls, name }) > PERIODS.kept)
-      periods.shift();
-    if (periods.length < PERIODS.min)
-      return;
-    const longest = periods.reduce((a, b) => b.ms / b.calls > a.ms / a.calls ? b : a);
-    const sumMs = periods.reduce((sum, each) => sum + each.ms, -longest.ms);
-    this.#msPerPeriod = sumMs / (periods.length - 1);
-    this.#msPerCall = sumMs / periods.reduce((sum, each) => sum + each.calls, -longest.calls);
+    if (this.#periods.push({ ms, calls, name }) > PERIODS.kept)
+      this.#periods.shift();
+    this.#estimates = null;
   }
-  get names() {
-    return new Set(this.#periods.map(({ name }) => name));
+  get estimates() {
+    this.#estimates ??= estimatesOf(this.#periods);
+    return this.#estimates;
   }
-  fits(ahead, timeoutMs) {
-    return (ahead + 1) * this.#msPerCall <= MAX_EXPECTED_SHARE * timeoutMs;
+  msPerCall(name = "") {
+    return this.estimates.get(name)?.msPerCall ?? 0;
   }
-  check(key, ahead, timeoutMs) {
-    if (this.fits(ahead, timeoutMs))
-      return;
-    const expectedMs = (ahead + 1) * this.#msPerCall;
-    const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
-    const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
-    const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
-    throw new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
+}
+function estimatesOf(all) {
+  const estimates = new Map;
+  if (all.length < PERIODS.min)
+    return estimates;
+  for (const name of new Set(all.map((period) => period.name))) {
+    const periods = all.filter((period) => period.name === name);
+    if (periods.length === 1)
+      continue;
+    const slowest = periods.reduce((a, b) => b.ms / b.calls > a.ms / a.calls ? b : a);
+    const ms = periods.reduce((sum, each) => sum + each.ms, -slowest.ms);
+    const calls = periods.reduce((sum, each) => sum + each.calls, -slowest.calls);
+    estimates.set(name, { msPerCall: ms / calls, msPerPeriod: ms / (periods.length - 1) });
   }
+  return estimates;
+}
+function checkExpectedEnd(key, ahead, expectedMs, timeoutMs) {
+  if (expectedMs > MAX_EXPECTED_SHARE * timeoutMs)
+    throw longQueueError(key, ahead, expectedMs, timeoutMs);
+}
+function longQueueError(key, ahead, expectedMs, timeoutMs) {
+  const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
+  const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
+  const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
+  return new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
 }
 
 // src/concurrency/key-limiter.ts
@@ -7646,7 +7652,7 @@ class KeyLimiter {
   constructor(clock) {
     this.clock = clock;
   }
-  async run(key, operation, bytes, work, bind) {
+  async run(key, operation, bytes, work, { bind, ifRefused } = {}) {
     const calls = this.#byKey.getOrInsertComputed(key, () => ({
       running: 0,
       queue: null,
@@ -7655,7 +7661,8 @@ class KeyLimiter {
     if (calls.running < MAX_KEY_CALLS && calls.waiting === 0)
       return await this.#run(key, calls, work);
     calls.queue ??= this.#queueOf(calls);
-    calls.queue.pace.check(key, calls.running + calls.waiting, operation.remainingMs());
+    const { pace, limiter } = calls.queue;
+    const ahead = calls.running + calls.waiting;
     let isWaiting = true;
     const start = () => {
       isWaiting = false;
@@ -7664,12 +7671,17 @@ class KeyLimiter {
     };
     calls.waiting++;
     try {
-      return await calls.queue.limiter.run(operation, bytes, start, bind);
+      checkExpectedEnd(key, ahead, (ahead + 1) * pace.msPerCall(), operation.remainingMs());
+      return await limiter.run(operation, bytes, start, bind);
+    } catch (error) {
+      if (!isWaiting || ifRefused === undefined || !HedgerowError.is(error, "overloaded"))
+        throw error;
     } finally {
       if (isWaiting)
         calls.waiting--;
       this.#dropIfUnused(key, calls);
     }
+    return await ifRefused();
   }
   async #run(key, calls, work) {
     calls.running++;
@@ -7774,7 +7786,8 @@ class CallLimiters {
     if (!TO_OWNERS.has(called))
       return limited();
     const { key } = request;
-    return this.#keys.run(key, operation, 0, limited, inCurrentContext);
+    const ifRefused = called === method2.sendToOwnerOnce ? call : undefined;
+    return this.#keys.run(key, operation, 0, limited, { bind: inCurrentContext, ifRefused });
   }
   #limiterOf(called, request) {
     if (!LIMITED.has(called))
@@ -8553,7 +8566,7 @@ class SentBatch {
     return this.#received === "stream" && isRefusalInStream(thrown, error);
   }
   get #mayBeErrorPage() {
-    return this.options.actors?.wasServed === true && mayFollowForwarding(this.#status);
+    return this.options.actors !== undefined && mayFollowForwarding(this.#status);
   }
 }
 function shortStreamError() {
@@ -8589,6 +8602,30 @@ function sendBatchOfOne(clock, shutdown, options, call, onHeader) {
   });
 }
 
+// src/client/transport/sharing/batch-probe.ts
+import { create as create7 } from "@bufbuild/protobuf";
+var PROBE_TIMEOUT_MS = 5000;
+async function probeBatches(clock, shutdown, method, { connection, authorization }) {
+  let __stack = [];
+  try {
+    const probe = __using(__stack, new Operation(clock, method.name, {}, PROBE_TIMEOUT_MS, shutdown), 0);
+    try {
+      const authorized = withAuthorization(connection, authorization);
+      const { message } = await plainStream(authorized, method, create7(method.input), probe.signal);
+      for await (const _ of message)
+        ;
+      return true;
+    } catch {
+      probe.abandon();
+      return false;
+    }
+  } catch (_catch) {
+    var _err = _catch, _hasErr = 1;
+  } finally {
+    __callDispose(__stack, _err, _hasErr);
+  }
+}
+
 // src/client/transport/sharing/call-queue.ts
 var MAX_IN_FLIGHT = 2;
 var LATE_MS = 20;
@@ -8620,7 +8657,7 @@ class CallQueue {
   #sentCalls = 0;
   #batchEndedAt = Number.NEGATIVE_INFINITY;
   #refusedAt = Number.NEGATIVE_INFINITY;
-  #hasServedActors = false;
+  #isProbed = false;
   #pace;
   constructor(runtime, method, shutdown, isForActors) {
     this.runtime = runtime;
@@ -8669,12 +8706,20 @@ class CallQueue {
     }
     const calls = this.#queued.filter((call) => call.confirmWanted());
     this.#queued = [];
+    if (this.isForActors && calls.length > 1 && !this.#isProbed && !this.#isRefused)
+      this.#probe(calls[0]);
     if (this.#isRefused)
       for (const call of calls)
         call.sendAlone();
     else
       for (const batch of batchesOf(calls))
         this.#send(batch, now);
+  }
+  async #probe({ options }) {
+    this.#onRefused();
+    this.#isProbed = await probeBatches(this.runtime.clock, this.shutdown, this.method, options);
+    if (this.#isProbed)
+      this.#refusedAt = Number.NEGATIVE_INFINITY;
   }
   #freeAt() {
     const { maxInFlight, lateMs, fullLoadCalls } = this.#pace;
@@ -8700,14 +8745,15 @@ class CallQueue {
       return void first.sendAlone().then(onEnd);
     const { method, shutdown } = this;
     const { clock, random } = this.runtime;
-    const onRefused = () => {
-      this.#refusedAt = clock.now();
-    };
-    const actors = this.isForActors ? { random, wasServed: this.#hasServedActors, onResults: this.#onActorResults } : undefined;
+    const onRefused = this.#onRefused;
+    const actors = this.isForActors ? { random, onResults: this.#onActorResults } : undefined;
     new SentBatch({ clock, method, shutdown, onEnd, onRefused, actors }, calls).send();
   }
+  #onRefused = () => {
+    this.#refusedAt = this.runtime.clock.now();
+    this.#isProbed = false;
+  };
   #onActorResults = () => {
-    this.#hasServedActors = true;
     this.#batchEndedAt = this.runtime.clock.now();
   };
 }
@@ -8757,7 +8803,7 @@ class SharedRequests {
 
 // src/client/transport/watch-opener.ts
 import {
-  create as create7
+  create as create8
 } from "@bufbuild/protobuf";
 class WatchOpener {
   options;
@@ -8772,7 +8818,7 @@ class WatchOpener {
       const begin = (ms) => new Operation(clock, method.name, { signal }, ms, shutdown);
       const opening = __using(__stack, begin(Math.min(timeoutMs, rules.timeoutMs ?? Infinity) + graceMs), 0);
       const deadline = clock.now() + timeoutMs + graceMs;
-      const request = create7(method.input, given);
+      const request = create8(method.input, given);
       let lastUrl = "";
       const attempt = async (url, attemptMs) => {
         lastUrl = url;
@@ -8865,13 +8911,13 @@ class Calls {
     return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, shared);
   }
   unary(method, given, options) {
-    const request = this.#withId(method, create8(method.input, given));
+    const request = this.#withId(method, create9(method.input, given));
     if (options.onlyAt)
       return this.#attemptOnce(options.onlyAt, method, request, options);
     return this.#call(method, request, options, (send) => send(request));
   }
   get(given, options) {
-    const request = create8(GetRequestSchema, given);
+    const request = create9(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, request, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
   }
   get positionReads() {
@@ -9007,7 +9053,7 @@ class Calls {
   }
   async #fetchValidUntil({ headers }, operation) {
     const { status } = HedgerowService.method;
-    const request = create8(status.input, { askLogTime: true });
+    const request = create9(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
       this.#shared.logTime.update(microsOf(logTime));
@@ -9157,9 +9203,9 @@ async function* reopenedWhenRefused(clock, open) {
 }
 
 // src/client/transport/subscribe.ts
-import { create as create9 } from "@bufbuild/protobuf";
+import { create as create10 } from "@bufbuild/protobuf";
 async function* subscribe(calls, clock, given, { timeoutMs = Infinity, ...options }, confirmationMs, onOutage) {
-  const { topic, heartbeats, resumable } = create9(SubscribeRequestSchema, given);
+  const { topic, heartbeats, resumable } = create10(SubscribeRequestSchema, given);
   let { resumeToken } = given;
   let state = "unconfirmed";
   let interruptedAt = 0;
@@ -9198,9 +9244,9 @@ function isOutage(error) {
 }
 
 // src/client/transport/watch-log.ts
-import { create as create10 } from "@bufbuild/protobuf";
+import { create as create11 } from "@bufbuild/protobuf";
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, start, readAgain, ...options }) {
-  const { key, fromId } = create10(WatchLogRequestSchema, given);
+  const { key, fromId } = create11(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const callNow = () => {
     const { signal, headers } = options;
@@ -9212,7 +9258,7 @@ async function* watchLog(calls, clock, given, { timeoutMs = Infinity, initial, s
   if (fromId === undefined)
     position.begin(await (start ?? readNewest()));
   if (initial && position.current)
-    yield create10(WatchLogResponseSchema, { entry: position.current });
+    yield create11(WatchLogResponseSchema, { entry: position.current });
   const method = HedgerowService.method.watchLog;
   const request = () => {
     const { fromId, lastVersion } = position;
@@ -9294,9 +9340,9 @@ function compare2(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-import { create as create11 } from "@bufbuild/protobuf";
+import { create as create12 } from "@bufbuild/protobuf";
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = create11(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = create12(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -12043,7 +12089,7 @@ function repliesOf({ node, messages, failure }) {
 async function* noReplies() {}
 
 // src/client/transport/feed/client-feed.ts
-import { create as create13 } from "@bufbuild/protobuf";
+import { create as create14 } from "@bufbuild/protobuf";
 
 // src/client/transport/stream-freshness.ts
 import { durationMs as durationMs10 } from "@bufbuild/protobuf/wkt";
@@ -12389,7 +12435,7 @@ class StreamFreshness {
 }
 
 // src/client/transport/feed/feed-requests.ts
-import { create as create12 } from "@bufbuild/protobuf";
+import { create as create13 } from "@bufbuild/protobuf";
 var { watchFeed, changeFeed } = HedgerowService.method;
 
 class FeedRequestFailure {
@@ -12404,7 +12450,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
   const observer = new StatusObserver(withIdleTimeout(connection.http, clock));
   let received = "no stream";
   try {
-    const request = create12(watchFeed.input, { add });
+    const request = create13(watchFeed.input, { add });
     const observed = { ...connection, http: observer.http };
     const { header, body } = await openPlainStream(observed, watchFeed, request, operation.signal);
     received = "stream";
@@ -12424,7 +12470,7 @@ async function* readFeed(connection, clock, add, operation, onHeader) {
 async function sendFeedChange(connection, change, attempt) {
   const observer = new StatusObserver(connection.http);
   try {
-    const request = codecOf(changeFeed).request.serialize(create12(changeFeed.input, change));
+    const request = codecOf(changeFeed).request.serialize(create13(changeFeed.input, change));
     await plainCall({ ...connection, http: observer.http }, changeFeed, request, attempt);
   } catch (thrown) {
     throw observer.failureWith(failureOf(thrown));
@@ -12688,7 +12734,7 @@ class ClientFeed {
     return this.#freshness;
   }
   add(request, requestBytes, maxUnreadBytes, operation) {
-    const wire = create13(FeedItemSchema, { id: ++this.#lastId, request });
+    const wire = create14(FeedItemSchema, { id: ++this.#lastId, request });
     const item = new ItemStream(this, wire, maxUnreadBytes, operation);
     this.#items.set(wire.id, item);
     this.#changes.add(wire, requestBytes);
@@ -12913,7 +12959,7 @@ function overheadOf({ case: kind, value }) {
   return RESPONSE_OVERHEAD_BYTES * (1 + (kind === "prefix" ? value.entries.length : 1));
 }
 function heartbeatOf({ request }) {
-  return request.case === "prefix" ? create13(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : create13(WatchLogResponseSchema);
+  return request.case === "prefix" ? create14(WatchPrefixResponseSchema, { cursor: request.value.cursor }) : create14(WatchLogResponseSchema);
 }
 function bytesOfIds(ids) {
   let bytes = 0;
@@ -15237,7 +15283,7 @@ class HandlerPacer {
 }
 
 // src/client/attach/handler-results.ts
-import { create as create14 } from "@bufbuild/protobuf";
+import { create as create15 } from "@bufbuild/protobuf";
 var MAX_FAILURE_CHARACTERS = 500;
 function replyResult(value, maxBytes) {
   checkBytes("reply", value, maxBytes);
@@ -15282,8 +15328,8 @@ function wireChangeOf(outcome) {
     alarmInMs,
     alarmAtMs,
     cancelAlarm,
-    namedAlarms: changes && create14(NamedAlarmChangesSchema, { changes }),
-    startedActivities: outcome.startedActivities?.map((each) => create14(ActivityStartSchema, each)) ?? [],
+    namedAlarms: changes && create15(NamedAlarmChangesSchema, { changes }),
+    startedActivities: outcome.startedActivities?.map((each) => create15(ActivityStartSchema, each)) ?? [],
     canceledActivities: [...outcome.canceledActivities ?? []],
     delete: deletes
   };
@@ -16089,7 +16135,7 @@ function attachmentCallsOf(repeating) {
 }
 
 // src/portable/activities/activity-worker.ts
-import { create as create17 } from "@bufbuild/protobuf";
+import { create as create18 } from "@bufbuild/protobuf";
 import { durationFromMs as durationFromMs8, durationMs as durationMs12 } from "@bufbuild/protobuf/wkt";
 
 // src/portable/activities/call-failures.ts
@@ -16128,7 +16174,7 @@ class CallFailures {
 }
 
 // src/portable/activities/outcome-sender.ts
-import { create as create15 } from "@bufbuild/protobuf";
+import { create as create16 } from "@bufbuild/protobuf";
 var MAX_IN_FLIGHT3 = 4;
 var MAX_CHARACTERS = 512 * 1024;
 var TIMEOUT_MS = { first: 2000, longest: 16000 };
@@ -16202,7 +16248,7 @@ class OutcomeSender {
     let timeoutMs = this.#firstTimeoutMs;
     while (!signal.aborted) {
       try {
-        await this.calls.finish(create15(FinishActivitiesRequestSchema, { attempts }), {
+        await this.calls.finish(create16(FinishActivitiesRequestSchema, { attempts }), {
           timeoutMs,
           signal
         });
@@ -16238,7 +16284,7 @@ function withoutResult(attempt) {
 }
 
 // src/portable/activities/worker-attempt.ts
-import { create as create16 } from "@bufbuild/protobuf";
+import { create as create17 } from "@bufbuild/protobuf";
 var LINGER_MS2 = 5000;
 var CLOSE_LINGER_MS = 1000;
 var MAX_FAILURE_CHARACTERS2 = 500;
@@ -16322,7 +16368,7 @@ class WorkerAttempt {
     if (rejection === null)
       return failureOf2(thrown);
     const { code, text } = rejection;
-    return { case: "rejection", value: create16(RejectionSchema, { code, text }) };
+    return { case: "rejection", value: create17(RejectionSchema, { code, text }) };
   }
   #onTimeout() {
     const problem = `not done within ${this.offered.declared.policy.timeoutMs} ms`;
@@ -16502,7 +16548,7 @@ class ActivityWorker {
     const listedSince = this.options.runtime.clock.now() - FAILED_FOR_MS;
     this.#failed = this.#failed.filter(({ at }) => at > listedSince).slice(-MAX_FAILED_SEQUENCES);
     const isUrgent = isClosing && !this.#hasWithdrawn;
-    return create17(AcquireActivitiesRequestSchema, {
+    return create18(AcquireActivitiesRequestSchema, {
       worker: this.#id,
       process: truncate(this.options.process, MAX_PROCESS_CHARACTERS),
       sequence: ++this.#sequence,

@@ -27,8 +27,10 @@ export function linkOf(key: string, call: ArrivedCall, waiting?: JoinableCall): 
   return { call, recorded: call.callId && new RecordedCall(key, call.callId, call.data), waiting };
 }
 
-export function followerOf(waiting: JoinableCall): Follower {
-  const { call, message, trace, remainingMs } = waiting;
+/** The follower has no time left once `isJoined` is false, so it never begins. */
+export function followerOf(waiting: JoinableCall, isJoined: () => boolean): Follower {
+  const { call, message, trace } = waiting;
+  const remainingMs = () => (isJoined() ? waiting.remainingMs() : 0);
   const { id, attempt, from } = message;
   const { traceparent = "", tracestate = "" } = trace ?? {};
   return { data: call.data, id, attempt, from, traceparent, tracestate, remainingMs };

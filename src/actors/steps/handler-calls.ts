@@ -1,4 +1,10 @@
-import type { ChainedStep, Follower, StepOutcome, StepRequest, StepRunner } from "../../api/step-runner.ts";
+import type {
+  ChainedStep,
+  Follower,
+  StepOutcome,
+  StepRequest,
+  StepRunner,
+} from "../../api/step-runner.ts";
 import { HedgerowError, isRejected, rejectedError } from "../../errors.ts";
 import type { RelayError } from "../../messaging/relay-error.ts";
 import {
@@ -56,7 +62,8 @@ export class HandlerCalls {
    */
   run(request: StepRequest, context: StepContext): Promise<StepOutcome> {
     const { traceCall } = this.options;
-    if (traceCall === undefined || request.followers === undefined) return this.#runInSpan(request, context);
+    if (traceCall === undefined || request.followers === undefined)
+      return this.#runInSpan(request, context);
     const nameOf = (follower: Follower) => spanNameOf("call", request.prefix, stepNameOf(follower));
     const spans = new FollowerSpans(traceCall, request.followers, nameOf);
     return this.#runInSpan({ ...request, followers: spans.followers }, context).then((outcome) => {

@@ -139,6 +139,8 @@ export class KeySteps {
     this.#alarms = new AlarmAttempts({ ...shared, slots: this.#slots });
     const dueAlarms = new DueAlarms({ ...shared, attempts: this.#alarms });
     this.#messages = new MessageSteps({ ...shared, dueAlarms });
+    owners.messages.readRecordedReply = (owned, call) =>
+      this.#messages.readRecordedReply(owned, call);
     this.#activityEnds = new ActivityEnds({ ...shared, dueAlarms, slots: this.#slots });
     const { inbox } = options;
     this.queuedAttempts =

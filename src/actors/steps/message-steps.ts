@@ -1,5 +1,6 @@
 // A chain is the call that has the key's turn, and the waiting calls that follow it in the same delivery and commit. A
 // lone call is a chain of one. A call with an id stores its result in a record, and a retry gets that without a step.
+import type { OwnedKey } from "../../api/owners.ts";
 import type { StepOutcome, StepRunner } from "../../api/step-runner.ts";
 import { BulkTurnstile } from "../../concurrency/bulk-turnstile.ts";
 import { HedgerowError } from "../../errors.ts";
@@ -10,7 +11,7 @@ import {
   keyMovedError,
   noResultError,
 } from "../../owners/step-errors.ts";
-import type { JoinableCall } from "../../owners/waiting-calls.ts";
+import type { ArrivedCall, JoinableCall } from "../../owners/waiting-calls.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { SMALL_VALUE_BYTES } from "../../store/small-values.ts";
 import { storedLengthOf } from "../activities/owner/activity-change.ts";
@@ -111,6 +112,18 @@ export class MessageSteps {
     throw typeof end === "string" ? directWriteError(context.key, "conflict") : end;
   }
 
+  /** See `KeyMessages.readRecordedReply`. */
+  async readRecordedReply(owned: OwnedKey, call: ArrivedCall): Promise<Uint8Array | null> {
+    const { keys, metrics } = this.options;
+    const { recorded } = linkOf(owned.key, call);
+    const record = recorded && (await keys.peekCall(owned, recorded.row));
+    if (recorded === undefined || typeof record !== "string") return null;
+    const verdict = recorded.verdictIn(record);
+    metrics.repeatedCalls++;
+    if (verdict instanceof Uint8Array) return verdict;
+    throw verdict;
+  }
+
   /** Takes the wait off the time that the handler is given. */
   async #awaitMemory({ context }: StepMessage, waiting: Promise<void>): Promise<void> {
     const { clock } = this.options;
@@ -123,7 +136,6 @@ export class MessageSteps {
   async #runChain(run: ChainRun, head: ChainLink): Promise<RunEnd> {
     const { prefix, message, stored } = run;
     const followers = this.#followersOf(run);
-    for (const follower of followers) follower.join();
     try {
       let links = [head, ...followers.map((each) => linkOf(message.context.key, each.call, each))];
       // Read the records after the state. An import of exported keys writes the records first, so a step that
@@ -179,11 +191,12 @@ export class MessageSteps {
 
   /**
    * Returns the outcome or the error of each call that has run. Throws if no handler was reached, a lone one gave no
-   * result, the key has moved, or the first call's sender has stopped waiting.
+   * result, the key has moved, or the first call's sender has stopped waiting. Removes the followers from `links` if the step
+   * must wait for a process.
    */
   async #callHandlers(
     { prefix, message, stored }: ChainRun,
-    links: readonly ChainLink[],
+    links: ChainLink[],
   ): Promise<(StepOutcome | HedgerowError)[] | "alone"> {
     const { clock, versions, deciding, handlerCalls } = this.options;
     const { call, context } = message;
@@ -196,14 +209,18 @@ export class MessageSteps {
     const entered = message.isFromAlarm ? null : deciding.messages.enter();
     using _ = entered instanceof Promise ? await entered : entered;
     if (entered instanceof Promise) checkWanted(message);
+    for (const { waiting } of links) waiting?.join();
+    const isChain = () => links.length > 1;
     const request = {
       prefix,
       state: stateForStep(context.key, stored),
       data: call.data,
-      followers:
-        links.length === 1
-          ? undefined
-          : links.flatMap(({ waiting }) => (waiting ? followerOf(waiting) : [])),
+      followers: isChain()
+        ? links.flatMap(({ waiting }) => (waiting ? followerOf(waiting, isChain) : []))
+        : undefined,
+      dropFollowers() {
+        for (const { waiting } of links.splice(1)) waiting?.leave();
+      },
       alarmAt: stored.alarm.value?.at ?? null,
       namedAlarmTimes: namedAlarmTimesOf(stored),
       timeMs: Math.floor(clock.wallMicros() / 1e3),

@@ -169,6 +169,12 @@ export class StoredKeys {
     return (await this.readRow(owned, row, memory))?.value ?? null;
   }
 
+  /** Like `readCall`, outside the key's turn. */
+  async peekCall(owned: OwnedKey, row: string): Promise<string | null> {
+    const entry = await this.#readEntry(owned, row, false);
+    return entry === undefined || entry.deleted ? null : entry.value;
+  }
+
   /** Reads a further row of the key, such as an activity; null if there is none. Throws like `load`. */
   async readRow(owned: OwnedKey, row: string, memory: TurnMemory): Promise<LogEntry | null> {
     const [entry] = await this.#readRows(owned, [row], memory);
@@ -331,21 +337,27 @@ export class StoredKeys {
     rows: readonly string[],
     memory: TurnMemory | null,
   ): Promise<(LogEntry | undefined)[]> {
-    const { key, signal } = owned;
-    const read = (row: string, omitsLargeValue: boolean) =>
-      this.options.log.reader
-        .get(row, { limit: NEWEST_VERSION, signal, [OMITS_LARGE_VALUE]: omitsLargeValue })
-        .then(
-          ([entry]) => entry,
-          (error: unknown) => Promise.reject(readError(owned, error)),
-        );
-    const entries = await Promise.all(rows.map((row) => read(row, true)));
-    const large = rows.filter((row, i) => row !== key && isOmitted(entries[i]));
+    const entries = await Promise.all(rows.map((row) => this.#readEntry(owned, row, true)));
+    const large = rows.filter((row, i) => row !== owned.key && isOmitted(entries[i]));
     if (memory === null || large.length === 0) return entries;
     await memory.reserveLargeRows(large.length);
     return await Promise.all(
-      rows.map((row, i) => (large.includes(row) ? read(row, false) : entries[i])),
+      rows.map((row, i) => (large.includes(row) ? this.#readEntry(owned, row, false) : entries[i])),
     );
+  }
+
+  #readEntry(
+    owned: OwnedKey,
+    row: string,
+    omitsLargeValue: boolean,
+  ): Promise<LogEntry | undefined> {
+    const { signal } = owned;
+    return this.options.log.reader
+      .get(row, { limit: NEWEST_VERSION, signal, [OMITS_LARGE_VALUE]: omitsLargeValue })
+      .then(
+        ([entry]) => entry,
+        (error: unknown) => Promise.reject(readError(owned, error)),
+      );
   }
 
   async #transact(

@@ -172,6 +172,7 @@ export class WorkerSteps implements StepRunner {
     const share = { home, prefix: request.prefix, depth: currentDepth() };
     if (homes.full.has(share)) await this.#awaitHome(step, share);
     const slotWaitMs = untried === null ? Math.min(SLOT_WAIT_MS, waitMs) : 0;
+    if (slotWaitMs > 0) request.dropFollowers?.();
     const call = this.#callOf(step, worker, slotWaitMs);
     if (untried === null) this.#recordFullWorkers(step);
     const result = await homes.run(home, call, signal, request);
@@ -209,8 +210,7 @@ export class WorkerSteps implements StepRunner {
       worker: worker.id,
       key: context.key,
       data: request.data ?? NO_MESSAGE,
-      // A step that waits at the home has none, since their senders may leave meanwhile.
-      followers: wireFollowersOf(waitMs > 0 ? [] : request.followers, ({ data }) =>
+      followers: wireFollowersOf(request.followers, ({ data }) =>
         directory.workersOf(request.prefix).mayFollow(worker.group, data),
       ),
       id: context.id,
@@ -242,6 +242,7 @@ export class WorkerSteps implements StepRunner {
     const maxMs = Math.min(MAX_HOME_WAIT_MS, request.attempt ? Infinity : context.timeoutMs / 2);
     const timeoutMs = Math.max(0, beganAt + maxMs - runtime.clock.now());
     request.attempt?.restartTimeout(timeoutMs);
+    request.dropFollowers?.();
     step.tried ??= new Set();
     await homes.full.wait(
       share,
@@ -264,6 +265,7 @@ export class WorkerSteps implements StepRunner {
       this.#remainingWaitMs(step),
     );
     request.attempt?.restartTimeout(waitMs);
+    request.dropFollowers?.();
     step.tried = new Set();
     await directory.changed.wait(waitMs, context.signal);
     return null;

@@ -58,7 +58,8 @@ export class CallLimiters {
     const limited = () => limiter.run(operation, 0, call, inCurrentContext);
     if (!TO_OWNERS.has(called)) return limited();
     const { key } = request as SendToOwnerRequest;
-    return this.#keys.run(key, operation, 0, limited, inCurrentContext);
+    const ifRefused = called === method.sendToOwnerOnce ? call : undefined;
+    return this.#keys.run(key, operation, 0, limited, { bind: inCurrentContext, ifRefused });
   }
 
   /** Returns undefined if the call has no limit. */

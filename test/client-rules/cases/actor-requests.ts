@@ -227,10 +227,12 @@ export const ACTOR_REQUESTS: readonly Case[] = [
       ],
     }),
   ),
-  ...REFUSALS.filter((each) => !ERROR_PAGES.some((page) => deepEquals(page, each))).map((respond): Case => ({
-    name: `after the refusal ${JSON.stringify(respond)}, a batch's calls and later calls go singly`,
-    steps: [batchOf(call("x"), call("y"), respond), sentSingly("xy"), NO_QUEUE],
-  })),
+  ...REFUSALS.filter((each) => !ERROR_PAGES.some((page) => deepEquals(page, each))).map(
+    (respond): Case => ({
+      name: `after the refusal ${JSON.stringify(respond)}, a batch's calls and later calls go singly`,
+      steps: [batchOf(call("x"), call("y"), respond), sentSingly("xy"), NO_QUEUE],
+    }),
+  ),
   ...ERROR_PAGES.map((respond): Case => ({
     name: `if the first batch with calls gets ${JSON.stringify(respond)}, no call is sent again, and later calls go singly`,
     steps: [

@@ -1,5 +1,6 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { ALARM_ROWS } from "../../../src/actors/alarms/stored-alarm.ts";
+import { MAX_KEY_CALLS } from "../../../src/concurrency/key-limiter.ts";
 import { QueuePace } from "../../../src/concurrency/queue-pace.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
@@ -36,6 +37,29 @@ function offer(story: StepStory, gapMs: number) {
   return { served, failures };
 }
 
+/** Resolves to the reply, or to the error's code. */
+function sendWithId(
+  story: StepStory,
+  timeoutMs: number,
+  id = "one",
+  message = "move",
+): Promise<string> {
+  const reply = story.client.core.owners.messages.send(KEY, message, { id, timeoutMs });
+  return reply.then(textOf, (error: HedgerowError) => error.code);
+}
+
+/** Sends these many calls at once to the idle key, each with a timeout of 10 s. Returns the failures. */
+function burstOf(story: StepStory, count: number) {
+  const sentAt = story.now;
+  const calls = Array.from({ length: count }, () =>
+    story.start("move", { timeoutMs: 10_000 }).then(
+      () => [],
+      ({ code }: HedgerowError) => [{ code, ms: story.now - sentAt }],
+    ),
+  );
+  return story.value(Promise.all(calls)).flat();
+}
+
 function capacityOf(stepMs: number): number {
   const story = slowStory(stepMs);
   const start = story.now;
@@ -64,6 +88,41 @@ test("calls that came before the key's pace was known waste no turn at the end o
   }
   const served = story.value(Promise.all(calls)).filter((reply) => reply !== null).length;
   expect(story.handlers.seen.length - served).toBeLessThanOrEqual(1);
+});
+
+test("of a burst at an idle key, the calls that cannot run are refused early, and the others are served", () => {
+  const story = slowStory(100);
+  const failures = burstOf(story, 400);
+  expect(new Set(failures.map(({ code }) => code))).toEqual(new Set(["overloaded"]));
+  expect(failures.filter(({ ms }) => ms < 2_500).length).toBeGreaterThan(0.95 * failures.length);
+  expect(story.game?.moves).toBe(400 - failures.length);
+  expect(story.game?.moves).toBeGreaterThan(75);
+});
+
+test("a burst of calls that are too slow for an estimate ends in overloaded too", () => {
+  const failures = burstOf(slowStory(3_200), 10);
+  expect(failures.map(({ code }) => code)).toEqual(Array(7).fill("overloaded"));
+});
+
+test("a burst is not refused because its first steps are slow", () => {
+  const story = slowStory(200);
+  void story.sleep(1_200).then(() => (story.handlers.beforeMessage = () => {}));
+  expect(burstOf(story, 300)).toEqual([]);
+});
+
+test("fast calls are not refused by the pace of a slow method that has run between them", () => {
+  const story = slowStory(0);
+  let runs = 0;
+  story.handlers.beforeMessage = () => runs++ % 2 === 0 && runs < 12 && story.sleep(1_000);
+  const call = (method: string) => story.start(`{"method":"${method}"} move`);
+  const mixed = Array.from({ length: 12 }, (_, i) => {
+    const started = call(i % 2 === 0 ? "slow" : "fast");
+    story.pass(5);
+    return started;
+  });
+  story.pass(5_500);
+  const fast = Array.from({ length: 50 }, () => call("fast"));
+  expect(story.value(Promise.all([...mixed, ...fast]))).toHaveLength(62);
 });
 
 test("fast calls behind a few slow ones of another method are not refused", () => {
@@ -125,6 +184,47 @@ test("two callers that retry one slow call by its id get its one result, althoug
     "1",
   ]);
   expect(story.handlers.seen).toHaveLength(2); // the blocker, and one run of the call
+});
+
+test("the step of a call that has found its key idle also goes on for another caller of its id", () => {
+  const story = slowStory(4_000);
+  const first = sendWithId(story, 3_000);
+  story.pass(2_000);
+  expect(story.value(Promise.all([first, sendWithId(story, 3_000)]))).toEqual(["timeout", "1"]);
+  expect(story.handlers.seen).toHaveLength(1);
+});
+
+test("a retry of a stored call gets its reply or rejection from a key that refuses other calls", () => {
+  const story = slowStory(300);
+  const send = (id: string) => sendWithId(story, TIMEOUT_MS, id, id);
+  expect(story.value(Promise.all([send("move"), send("reject")]))).toContain("1");
+  for (let i = 0; i < 100; i++) void story.start("move", { timeoutMs: 60_000 });
+  story.pass(2_000);
+  const sentAt = story.now;
+  const ends = story.value(Promise.all(["move", "reject", "new"].map(send)));
+  expect([ends, story.now - sentAt < 100]).toEqual([["1", "rejected", "overloaded"], true]);
+});
+
+test("a sender whose own limit refuses a key's calls still gets the reply of a stored one", () => {
+  const story = slowStory(20);
+  expect(story.value(sendWithId(story, TIMEOUT_MS))).toBe("1");
+  for (let i = 0; i < 2 * MAX_KEY_CALLS; i++) void story.start("move", { timeoutMs: 60_000 });
+  story.pass(1_000);
+  const sends = ["one", "new"].map((id) => sendWithId(story, TIMEOUT_MS, id));
+  expect(story.value(Promise.all(sends))).toEqual(["1", "overloaded"]);
+});
+
+test("a retry is not told that nothing was done while the commit of its id waits for the database", () => {
+  const story = slowStory(1);
+  const { writer } = story.owner.core.log;
+  const transact = writer.transactStep.bind(writer);
+  using _ = spyOn(writer, "transactStep").mockImplementation((...call) =>
+    story.sleep(3_000).then(() => transact(...call)),
+  );
+  const first = sendWithId(story, 10_000);
+  story.pass(100);
+  const others = ["one", "new"].map((id) => sendWithId(story, 1_000, id));
+  expect(story.value(Promise.all([first, ...others]))).toEqual(["1", "timeout", "unavailable"]);
 });
 
 test("the step of a call with an id gets its signal when the last caller of that id has left", () => {

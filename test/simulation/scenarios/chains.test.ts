@@ -4,6 +4,7 @@ import { markerOf } from "../../../src/actors/activities/activity-marker.ts";
 import { NAMED_ALARM_ROWS, parseNamedAlarms } from "../../../src/actors/alarms/stored-alarm.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { CALL_ROWS } from "../../../src/keys/read/prefix-rules.ts";
+import { OverloadGuard } from "../../../src/owners/overload-guard.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { ChainStory, DEPLOYMENTS, MAX_REPLY_BYTES } from "./chain-story.ts";
 import { KEY, PREFIX } from "./step-story.ts";
@@ -397,4 +398,32 @@ test("a call follows only in a worker that has its method", () => {
   const added = { method: "new", words: "add" };
   expect(story.chain("add", "add", added, added, "add")).toEqual([1, 2, 3, 4, 5]);
   expect(story.lengths).toEqual([2, 2, 1]);
+});
+
+test("a follower whose chain waits for a worker is told that it has not started, and never runs", () => {
+  const story = new ChainStory("workers");
+  const { reader } = story.owner.core.log;
+  const get = reader.get.bind(reader);
+  using _ = spyOn(reader, "get").mockImplementation(async (...read) => {
+    if (read[0].startsWith(CALL_ROWS)) await story.sleep(300);
+    return await get(...read);
+  });
+  const calls = story.begin(withId("a"), { words: "add", timeoutMs: 2_000 }, "add");
+  story.pass(20);
+  for (const worker of story.workers) void worker.close(); // while the chain reads its records
+  story.pass(2_000);
+  expect(calls[1]?.message).toContain("not started");
+  story.addProcess(story.sender);
+  expect(story.endsOf(calls)).toEqual([1, "timeout", 2]);
+});
+
+test("a retry of a follower that runs is not refused, and gets its result", () => {
+  const story = new ChainStory("the library");
+  const calls = story.begin("add", withId("a", "add sleep:500"));
+  story.pass(100);
+  using _ = spyOn(OverloadGuard.prototype, "checkArrival").mockImplementation(() => {
+    throw new HedgerowError("overloaded", "the key is full", { retryDelayMs: 60_000 });
+  });
+  calls.push(story.call(withId("a", "add sleep:500")), story.call(withId("b")));
+  expect(story.endsOf(calls)).toEqual([1, 2, 2, "overloaded"]);
 });

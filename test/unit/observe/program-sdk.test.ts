@@ -253,7 +253,8 @@ test("each call of a chain has one step span in its own trace, also if it runs i
   held.resolve();
   await Promise.all([holding, ...calls]);
   const expected = names.map((name, i) => `request ${i} > send_to_owner > step counters/ ${name}`);
-  const pathsOf = (name: string) => pathsTo(spans(), name).filter((path) => path.startsWith("request"));
+  const pathsOf = (name: string) =>
+    pathsTo(spans(), name).filter((path) => path.startsWith("request"));
   expect(pathsOf("work").sort()).toEqual(expected.map((path) => `${path} > work`));
   expect(pathsOf("step counters/ add").sort()).toEqual(expected.slice(1));
 });

@@ -1,7 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { ALARM_ID, type CalledMessage } from "../../../src/owners/callers.ts";
 import { KeyQueues } from "../../../src/owners/key-queues.ts";
 import type { KeyTurn } from "../../../src/owners/key-turn.ts";
+import { WaiterQueue } from "../../../src/owners/waiter-queue.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 
@@ -18,4 +19,34 @@ test("10,000 alarms that wait for their keys keep no message from waiting for it
   const [turn, release] = waitBehind({ key: "b/1", id: "second", callers: [] });
   release();
   expect((await turn).waitingMessages()).toBe(0);
+});
+
+test("refusing a call of an actor visits none of its 1,000 waiters", async () => {
+  const clock = new ManualClock();
+  const queues = new KeyQueues(clock, () => "a/");
+  const { signal } = new AbortController();
+  const data = new Uint8Array();
+  const message = { key: "a/1", id: "", attempt: 1, from: "", callers: [], data };
+  const wait = (timeoutMs: number) => {
+    const call = {
+      data,
+      callId: undefined,
+      arrivedAt: 0,
+      maxReplyBytes: 0,
+      runsAlone: false,
+      crash: null,
+    };
+    const operation = new Operation(clock, "wait", {}, timeoutMs);
+    return queues.waitOrJoin(message, operation, signal, { call, message, trace: undefined });
+  };
+  let turn = queues.tryTake(message) as KeyTurn;
+  const waits = Array.from({ length: 1_005 }, () => wait(60_000));
+  for (const next of waits.slice(0, 5)) {
+    clock.pass(10);
+    turn.release();
+    turn = (await next) as KeyTurn;
+  }
+  using scans = spyOn(WaiterQueue.prototype, "values");
+  await expect(wait(1_000)).rejects.toThrow('1001 calls of "a/1" are ahead');
+  expect(scans).not.toHaveBeenCalled();
 });

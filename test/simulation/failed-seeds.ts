@@ -6,6 +6,8 @@ export const FAILED_SEEDS = {
   activities: [],
   attach: [],
   bursts: [],
+  calmChains: [],
+  chainFloods: [],
   chainKills: [],
   chains: [],
   cluster: [354869070, 354869098, 354869109],

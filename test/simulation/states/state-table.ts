@@ -24,10 +24,17 @@ export class StateTable {
   trimmed = 0;
   readonly #versions = new Map<string, RowVersion[]>();
 
-  constructor(private readonly cluster: SimulatedCluster) {
+  /** `onInserted` gets all new rows, since the database has only one observer. */
+  constructor(
+    private readonly cluster: SimulatedCluster,
+    onInserted: (rows: readonly StoredEntry[]) => void = () => {},
+  ) {
     const { database, scheduler } = cluster;
     database.observe({
-      inserted: (rows) => this.#onInserted(rows.filter(isRecorded), scheduler.now),
+      inserted: (rows) => {
+        this.#onInserted(rows.filter(isRecorded), scheduler.now);
+        onInserted(rows);
+      },
       erased: (row) => {
         if (isRecorded(row)) this.#onTrimmed(row, scheduler.now);
       },

@@ -3,9 +3,11 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { connect, HedgerowError, textOf } from "../../../../src/client/node.ts";
 import { BalancedCluster } from "../../../interop/balanced-cluster.ts";
+import { buildGoProgram } from "../../../interop/go-kit.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
 import { startProcess } from "../../../kit/cli/serve-kit.ts";
+import { installPythonClient } from "../../../kit/python.ts";
 import { LAST_RELEASE } from "../../../kit/released.ts";
 import { until } from "../../../kit/wait.ts";
 import type { Node } from "../../processes.ts";
@@ -22,6 +24,10 @@ const OUTAGE_MS = 1.7 * LEASE_MS;
 const WAIT_MS = 120_000;
 const TIMEOUT_MS = 900_000;
 const UNKNOWN_CODES: readonly string[] = ["timeout", "outcome_unknown"];
+const LANGUAGES = ["Python", "Go", "Node"] as const;
+
+/** Today's client in a language, or the last release's in Node. */
+type WorkerKind = (typeof LANGUAGES)[number] | "released";
 
 interface Call {
   readonly key: string;
@@ -102,43 +108,54 @@ class BusyLoad {
   }
 }
 
-/** Workers in Node. */
+/** The command of a worker's program, which gets the URL as its first argument. */
+async function programOf(kind: WorkerKind, folder: string): Promise<string[]> {
+  if (kind === "Go") return [await buildGoProgram(join(import.meta.dir, "busy-service.go"))];
+  if (kind === "Python")
+    return [await installPythonClient(), join(import.meta.dir, "busy-service.py")];
+  if (kind === "Node") return ["node", SERVICE];
+  await LAST_RELEASE.extract(folder, "clients/node");
+  await Bun.write(join(folder, "service.mjs"), Bun.file(SERVICE));
+  return ["node", join(folder, "service.mjs")];
+}
+
 class Workers {
-  readonly all: Process[] = [];
-  readonly running: Process[] = [];
+  readonly #all: { readonly kind: WorkerKind; readonly worker: Process }[] = [];
+  readonly #running: Process[] = [];
 
   constructor(private readonly url: string) {}
 
-  async add(version: "released" | "today"): Promise<void> {
+  async add(kind: WorkerKind): Promise<void> {
     const folder = await temporaryFolder();
-    const service = version === "released" ? join(folder, "service.mjs") : SERVICE;
-    if (version === "released") {
-      await LAST_RELEASE.extract(folder, "clients/node");
-      await Bun.write(service, Bun.file(SERVICE));
-    }
-    const worker = startProcess([this.url, version], folder, {}, ["node", service]);
-    this.all.push(worker);
+    const worker = startProcess([this.url, kind], folder, {}, await programOf(kind, folder));
+    this.#all.push({ kind, worker });
     await worker.waitForOutput(/^attached$/m);
-    this.running.push(worker);
+    this.#running.push(worker);
   }
 
   /** Starts a worker, and then ends the oldest one. */
-  async replaceOldest(signal: NodeJS.Signals, version: "released" | "today"): Promise<void> {
-    await this.add(version);
-    const oldest = this.running.shift() as Process;
+  async replaceOldest(signal: NodeJS.Signals, kind: WorkerKind): Promise<void> {
+    await this.add(kind);
+    await this.endOldest(signal);
+  }
+
+  async endOldest(signal: NodeJS.Signals): Promise<void> {
+    const oldest = this.#running.shift() as Process;
     oldest.child.kill(signal);
     await oldest.ended();
   }
 
   async pauseOldest(): Promise<void> {
-    const { child } = this.running[0] as Process;
+    const { child } = this.#running[0] as Process;
     child.kill("SIGSTOP");
     await Bun.sleep(OUTAGE_MS);
     child.kill("SIGCONT");
   }
 
-  linesOf(pattern: RegExp): string[] {
-    return this.all.flatMap(({ stdout }) => stdout.match(pattern) ?? []);
+  /** Default: the lines of all kinds of workers. */
+  linesOf(pattern: RegExp, kind?: WorkerKind): string[] {
+    const wanted = this.#all.filter((each) => kind === undefined || each.kind === kind);
+    return wanted.flatMap(({ worker }) => worker.stdout.match(pattern) ?? []);
   }
 }
 
@@ -162,26 +179,29 @@ POSTGRES.describe(`${LAST_RELEASE.name} on PostgreSQL`, () => {
       const balanced = await BalancedCluster.start({ store, binary, lease, flags: FLAGS });
       atEnd(() => balanced[Symbol.asyncDispose]());
       const workers = new Workers(balanced.url);
-      await Promise.all([workers.add("released"), workers.add("today")]);
+      for (const kind of ["released", "Node", "Python"] as const) await workers.add(kind);
       const client = connect(balanced.url, { timeoutMs: 20_000 });
       atEnd(() => client.close());
       const load = new BusyLoad(client);
       atEnd(() => load.stop());
 
       const replaceOldestNode = () => balanced.replace(balanced.cluster.living[0] as Node);
-      const faults = (version: "released" | "today") => [
-        () => workers.replaceOldest("SIGKILL", version),
-        () => workers.pauseOldest(),
+      const nodeFaults = [
         () => disturbNode(balanced, "SIGKILL"),
-        () => workers.replaceOldest("SIGKILL", "today"),
         () => disturbNode(balanced, "SIGSTOP"),
       ];
-      const rollOutWorker = () => workers.replaceOldest("SIGTERM", "today");
+      const killWorker = (next: WorkerKind) => () => workers.replaceOldest("SIGKILL", next);
+      const rollOutWorker = (next: WorkerKind) => () => workers.replaceOldest("SIGTERM", next);
+      const pauseWorker = () => workers.pauseOldest();
       const startActivities = async () => void load.methods.push("start", "add");
       for (const act of [
-        ...[replaceOldestNode, replaceOldestNode, ...faults("released")],
-        ...[replaceOldestNode, rollOutWorker, startActivities],
-        ...[...faults("today"), rollOutWorker, replaceOldestNode],
+        // Nodes and a worker of the last release run beside today's.
+        ...[replaceOldestNode, replaceOldestNode, killWorker("released"), pauseWorker],
+        ...[killWorker("Go"), ...nodeFaults, replaceOldestNode, rollOutWorker("Node")],
+        // Only today's are left. In turn, both workers have each language.
+        ...[() => workers.endOldest("SIGTERM"), startActivities],
+        ...LANGUAGES.flatMap((each) => [killWorker(each), rollOutWorker(each), pauseWorker]),
+        ...[killWorker("Python"), ...nodeFaults, rollOutWorker("Go"), replaceOldestNode],
       ]) {
         await act();
         await load.untilServed();
@@ -198,14 +218,20 @@ POSTGRES.describe(`${LAST_RELEASE.name} on PostgreSQL`, () => {
         expect([...violationsOf(own, damaged)].join("\n")).toMatch(/^doubled/m);
       }
       expect(workers.linesOf(/^unstored.*/gm)).toEqual([]);
-      const kinds = ["follower pure", "stored call", "stored alarm", "stored activity"];
-      const counts = kinds.map((kind) => workers.linesOf(new RegExp(`^${kind}`, "gm")).length);
-      const outcomes = [...Map.groupBy(calls, ({ outcome }) => outcome)];
-      console.log(
-        ...outcomes.map(([outcome, { length }]) => `${outcome}: ${length},`),
-        kinds.map((kind, i) => `${kind}: ${counts[i]}`).join(", "),
+      const counts = LANGUAGES.flatMap((language) =>
+        ["follower pure", "stored call", "stored alarm", "stored activity"].map((kind) => {
+          const { length } = workers.linesOf(new RegExp(`^${kind}`, "gm"), language);
+          return { what: `${kind} in ${language}`, length };
+        }),
       );
-      expect(kinds.filter((_, i) => counts[i] === 0)).toEqual([]);
+      const outcomes = Array.from(
+        Map.groupBy(calls, ({ outcome }) => outcome),
+        ([what, { length }]) => ({ what, length }),
+      );
+      console.log(
+        [...outcomes, ...counts].map(({ what, length }) => `${what}: ${length}`).join(", "),
+      );
+      expect(counts.filter(({ length }) => length === 0)).toEqual([]);
     },
     TIMEOUT_MS,
   );

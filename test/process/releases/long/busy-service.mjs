@@ -2,8 +2,8 @@
 // without `pure` and activities. Each handler that may see only stored states compares its state with the database.
 import { actor, attach, connect, Integer, method, Rejected } from "hedgerow/client";
 
-const [, , url, version] = process.argv;
-const isToday = version === "today";
+const [, , url, workerKind] = process.argv;
+const isToday = workerKind !== "released";
 const ALARM_MS = 200;
 const reader = connect(url);
 

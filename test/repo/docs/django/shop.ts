@@ -159,10 +159,11 @@ export class Shop {
   }
 
   /** Starts a node as in production: under another role, and with a token. */
-  async startNode(lease = "60s"): Promise<ServedNode> {
+  async startNode(lease = "60s", prefixes = "holds/"): Promise<ServedNode> {
     this.env.HEDGEROW_TOKEN = "a-token-for-the-shop-0123456789abcdef";
     const store = `postgres://postgres@${this.postgres.host}/${this.name}?schema=hedgerow`;
-    const flags = `--workers --state-prefix holds/ --inbox holds/=${this.name} --store ${store} --lease ${lease}`;
+    const inbox = prefixes.replaceAll("/", `/=${this.name}`);
+    const flags = `--workers --state-prefix ${prefixes} --inbox ${inbox} --store ${store} --lease ${lease}`;
     const env = { HEDGEROW_CLIENT_TOKENS: `rw ${this.env.HEDGEROW_TOKEN}` };
     const node = await serve(await temporaryFolder(), flags.split(" "), undefined, env);
     this.env.HEDGEROW_SERVER = node.url;

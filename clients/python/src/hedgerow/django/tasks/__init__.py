@@ -1,4 +1,4 @@
-"""A backend for `django.tasks`: name `"hedgerow.django.tasks.Backend"` in `TASKS`. docs/guide/django.md describes it."""
+"""A backend for `django.tasks`: name `"hedgerow.django.tasks.Backend"` in `TASKS`."""
 
 from importlib.util import find_spec
 

@@ -30,8 +30,8 @@ class Queue(NamedTuple):
 class TaskActor:
     """A worker runs a subclass, which has an activity for each of its queues."""
 
-    activities: ClassVar[Mapping[Queue, Any]] = {}
-    keep_results: ClassVar[Mapping[str, float]] = {}
+    _queue_activities: ClassVar[Mapping[Queue, Any]] = {}
+    _keep_results: ClassVar[Mapping[str, float]] = {}
     """Seconds, by the backend's alias."""
 
     task: Record | None = None
@@ -47,7 +47,8 @@ class TaskActor:
     @alarm
     def start(self, step: Step) -> None:
         backend, queue = self._record.call.backend, self._record.call.queue
-        if activity := self.activities.get(Queue(backend, queue)) or self.activities.get(Queue(backend, None)):
+        activities = self._queue_activities
+        if activity := activities.get(Queue(backend, queue)) or activities.get(Queue(backend, None)):
             step.start(activity, self._record)
         else:
             warn_of_wait(step.key, f"TASKS has no queue {queue!r} in the backend {backend!r}: add it")
@@ -94,7 +95,7 @@ class TaskActor:
         self._record.add_end(end)
         if end.pause is not None:
             step.set_alarm(end.pause, TaskActor.start)
-        elif seconds := self.keep_results.get(self._record.call.backend, DEFAULT_KEEP_RESULTS):
+        elif seconds := self._keep_results.get(self._record.call.backend, DEFAULT_KEEP_RESULTS):
             step.set_alarm(seconds, TaskActor.expire)
         else:
             step.delete()

@@ -39,7 +39,7 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
         return {}
     autodiscover_modules("tasks")  # a broken module fails the worker's start, and so stops a rollout
     activities: dict[Queue, Any] = {}
-    members: dict[str, object] = {"activities": activities, "keep_results": keep_results}
+    members: dict[str, object] = {"_queue_activities": activities, "_keep_results": keep_results}
     for queue, limit in limits.items():
         name = _activity_name_of(queue)
         run, done, failed = _declare_activity(name, limit)

@@ -19,12 +19,13 @@ from ..._node import store_flags
 from ..._readiness import parse_address, serving_probe, wait_for_database, wait_for_nodes
 from ..._reloader import SourceWatcher, is_reloaded_child, project_folder, run_with_restarts
 from ..._settings import read_settings
+from ..._task_actors import discover_task_actors, queues_of
 from ..._test_runs import is_testing
 from ..._worker import running_worker
 
 
 class Command(BaseCommand):
-    help = "Runs the actors, cron jobs and other work of the installed apps."
+    help = "Runs the tasks, actors, cron jobs and other work of the installed apps."
 
     def add_arguments(self, parser: CommandParser) -> None:
         modes = "worker: call the nodes at HEDGEROW_SERVER; dev: also start a node, and restart after each edit"
@@ -32,6 +33,8 @@ class Command(BaseCommand):
         parser.add_argument("--noreload", action="store_true", help="do not restart after an edit")
         probe = "respond to a readiness probe by HTTP, such as at :3000"
         parser.add_argument("--ready-addr", metavar="[HOST]:PORT", help=probe)
+        only = "run only the tasks of this queue, and no actors or jobs; may be repeated"
+        parser.add_argument("--queue", action="append", dest="queues", metavar="NAME", help=only)
 
     def handle(self, *args: str, mode: str, noreload: bool, ready_addr: str | None, **options: Any) -> None:
         if is_testing():
@@ -41,10 +44,13 @@ class Command(BaseCommand):
             run_with_restarts()
             return
         found, actors = read_settings(), discover()
-        work: dict[str, Mapping[str, object]] = {"actors": actors, "cron jobs": schedules, "locks": locked_work}
-        names = "; ".join(f"{kind} {', '.join(each)}" for kind, each in work.items() if each)
+        if (queues := options["queues"]) is not None:
+            actors = discover_task_actors(queues)
+            schedules.clear()
+            locked_work.clear()
+        names = _describe_work(actors, queues)
         if mode == "worker" and not names:
-            raise CommandError("the worker has no work: declare it in the actors.py or jobs.py of an installed app")
+            raise CommandError("the worker has no work: set TASKS, or add actors.py or jobs.py to an installed app")
         watcher = SourceWatcher() if reloads else None
         try:
             with suppress(StoppedError, KeyboardInterrupt), ExitStack() as stack:  # a signal may interrupt the start
@@ -129,3 +135,13 @@ def _start_probe(stack: ExitStack, address: str | None) -> threading.Event:
         raise CommandError(error) from None
     except OSError as error:
         raise CommandError(f"cannot listen at {address} ({error.strerror}): give another --ready-addr") from None
+
+
+def _describe_work(actors: Mapping[str, type], queues: list[str] | None) -> str:
+    work: dict[str, list[str]] = {
+        "tasks of the queues": queues or [name for kind in actors.values() for name in queues_of(kind)],
+        "actors": [prefix for prefix, kind in actors.items() if not queues_of(kind)],
+        "cron jobs": list(schedules),
+        "locks": list(locked_work),
+    }
+    return "; ".join(f"{kind} {', '.join(each)}" for kind, each in work.items() if each)

@@ -153,7 +153,7 @@ func TestEachEndOfAnActivitysHandlerHasItsOutcome(t *testing.T) {
 		d.respond(response)
 		expect(t, strings.Join(d.outcomes(), "\n"), `error failure no ink
 exit failure the function has called runtime.Goexit, as t.Fatal does: ret
-large failure the result of the activity "chore" is 65537 bytes, the limit
+large rejection hedgerow.result_too_large
 misfit failure the input of the activity "chore" has a JSON number, which d
 ok result "chores/1 1 lock/ok <nil> trace"
 panic failure panic: no paper
@@ -253,7 +253,7 @@ func TestResultThatAProxyRefusesBecomesAFailure(t *testing.T) {
 			return reply(nil)(ctx, body)
 		})
 		d.respond(attemptsOf("large"))
-		expect(t, d.outcomes(), `[large failure the result was not sent: over the limit large result "large"]`)
+		expect(t, d.outcomes(), `[large rejection hedgerow.result_too_large large result "large"]`)
 	})
 }
 

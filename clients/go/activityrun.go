@@ -144,7 +144,7 @@ func (r *activityRun) outcomeOf(end handlerEnd) *pb.FinishedAttempt {
 		return r.signaledOutcome(end.signal, r.wasBlocked())
 	}
 	outcome := returnedOutcome(r.granted, end.result, end.err)
-	if rejection := outcome.GetRejection(); rejection != nil {
+	if rejection := outcome.GetRejection(); rejection != nil && rejection.Code != resultTooLarge {
 		warnOfJoinedError(r.worker.node.logger, r.granted.Key, rejection.Code, end.err)
 	} else if end.err != nil && !(isCanceled && isInterruption(r.ctx, end.err)) {
 		r.logger.Warn("an activity has failed", "error", end.err)

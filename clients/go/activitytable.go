@@ -142,8 +142,11 @@ func (h ActivityHandler[T, I, R]) runAttempt(ctx context.Context, attempt Activi
 		return "", err
 	}
 	text, err = statejson.ValueOf[R]().Encode(result)
-	if err = cmp.Or(err, checkActivitySize(text)); err != nil {
+	if err != nil {
 		return "", fmt.Errorf("the result of the activity %q %v", h.name, err)
+	}
+	if err := checkActivitySize(text); err != nil {
+		return "", Reject(resultTooLarge, fmt.Sprintf("the result of the activity %q %v", h.name, err))
 	}
 	return text, nil
 }
@@ -190,6 +193,9 @@ func (v activityValue) decode[V any](text string, role statejson.Role) (value V,
 	}
 	return value, nil
 }
+
+// resultTooLarge is the code of the rejection that replaces a result which cannot be stored. A retry would only repeat the work.
+const resultTooLarge = "hedgerow.result_too_large"
 
 // checkActivitySize fails for an input or result above maxActivityBytes. The error's text is meant to follow its name.
 func checkActivitySize(text string) error {

@@ -64,7 +64,7 @@ func (k *activityKind) runOffline(ctx context.Context, granted *pb.ActivityAttem
 
 func offlineOutcome(result string, err error) *pb.FinishedAttempt {
 	if tooLarge := checkActivitySize(result); tooLarge != nil {
-		err = fmt.Errorf("the result %v", tooLarge)
+		err = Reject(resultTooLarge, fmt.Sprint("the result ", tooLarge))
 	}
 	return returnedOutcome(&pb.ActivityAttempt{}, result, usableError(err))
 }

@@ -107,7 +107,7 @@ func (s *outcomeSender) send(outcomes []*pb.FinishedAttempt) {
 			return
 		case failure.Code == ErrTooLarge && outcomes[0].GetResult() != "":
 			replaced := proto.CloneOf(outcomes[0]) // a slow request may still read the original
-			replaced.Outcome = &pb.FinishedAttempt_Failure{Failure: handlerErrorText("the result was not sent: " + failure.Message)}
+			replaced.Outcome = &pb.FinishedAttempt_Rejection{Rejection: &pb.Rejection{Code: resultTooLarge, Text: handlerErrorText("the result was not sent: " + failure.Message)}}
 			outcomes = []*pb.FinishedAttempt{replaced}
 		case s.ctx.Err() == nil:
 			s.mu.Lock()

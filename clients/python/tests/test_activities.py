@@ -65,7 +65,7 @@ def test_each_kind_of_failure_reaches_failed(server: Node, desk: Client, worker:
         ("reject", "work"): "rejected 'declined' True 1: the card has expired",
         ("fail", "work"): "exhausted '' True 2: OSError: the provider is down",
         ("wrong type", "work"): "work is int, not str",
-        ("too large", "work"): "has 65537 bytes of JSON, and the limit is 65536",
+        ("too large", "work"): "rejected 'hedgerow.result_too_large' True 1: the result of",
         ("win", "hurry"): "exhausted '' True 1: the attempt was not done within 0.5 s",
     }
     with worker(server.url):

@@ -2,7 +2,7 @@
 import type { Activity, ActivityDeclaration } from "../../api/activities.ts";
 import type { KeyStep } from "../../api/key-states.ts";
 import type { ActivityHandlers, AlarmPolicy, EndedActivity } from "../../api/step-runner.ts";
-import { HedgerowError, usageError } from "../../errors.ts";
+import { HedgerowError, messageOf, Rejected, usageError } from "../../errors.ts";
 import { checkBytesOfText } from "../../limits.ts";
 import { isObject, kindOf } from "../../runtime/value-kinds.ts";
 import {
@@ -12,6 +12,7 @@ import {
   MAX_ACTIVITY_NAMES,
   MAX_ACTIVITY_TIMEOUT_MS,
   MAX_CONCURRENT_ACTIVITIES,
+  RESULT_TOO_LARGE,
 } from "../actors/activity-limits.ts";
 import { checkAlarmName, POLICY_OPTIONS, policyOf } from "../actors/alarm-policies.ts";
 import { checkOptionNames } from "../actors/option-names.ts";
@@ -75,11 +76,15 @@ export class CheckedActivity implements ActivityHandlers {
     return json;
   }
 
-  /** The JSON of a result. Throws `handler_failed` and `too_large`. */
+  /** The JSON of a result. Throws `handler_failed`, and `Rejected` if it is too large. */
   async encodeResult(result: unknown, site: CallSite): Promise<string> {
     const fail = this.#failOf("result");
     const json = faithfulJson(result ?? null, fail);
-    checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    try {
+      checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    } catch (error) {
+      throw new Rejected(RESULT_TOO_LARGE, messageOf(error));
+    }
     await this.#types.result?.check(JSON.parse(json), fail, site);
     return json;
   }

@@ -5,10 +5,11 @@ import {
   type ActivityAttempt,
   FinishActivitiesRequestSchema,
   type FinishedAttempt,
+  RejectionSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
-import { MAX_ATTEMPTS_PER_CALL } from "../actors/activity-limits.ts";
+import { MAX_ATTEMPTS_PER_CALL, RESULT_TOO_LARGE } from "../actors/activity-limits.ts";
 import type { ActivityCalls, AttemptLock } from "./activity-port.ts";
 import { CallFailures } from "./call-failures.ts";
 
@@ -141,6 +142,7 @@ function charactersOf({ prefix, key, outcome }: UnsentOutcome["attempt"]): numbe
 /** A result that a proxy refuses for its size would never be stored. */
 function withoutResult(attempt: UnsentOutcome["attempt"]): UnsentOutcome["attempt"] {
   if (attempt.outcome.case !== "result") return attempt;
-  const value = "the result is too large for a proxy before the node: raise the proxy's limit";
-  return { ...attempt, outcome: { case: "failure", value } };
+  const text = "the result is too large for a proxy before the node: raise the proxy's limit";
+  const value = create(RejectionSchema, { code: RESULT_TOO_LARGE, text });
+  return { ...attempt, outcome: { case: "rejection", value } };
 }

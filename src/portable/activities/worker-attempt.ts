@@ -7,6 +7,7 @@ import { thrownFields } from "../../observe/thrown-fields.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { truncate } from "../../runtime/truncate.ts";
+import { RESULT_TOO_LARGE } from "../actors/activity-limits.ts";
 import { BLOCKED_FIX } from "../claims/block-meter.ts";
 import { isAbortError } from "../claims/held-task.ts";
 import { addNode } from "../messages/handler-node.ts";
@@ -127,8 +128,9 @@ export class WorkerAttempt {
   #outcomeOfThrow(thrown: unknown): ReportedOutcome {
     const { signal } = this.#controller;
     const rejection = rejectionIn(thrown);
+    const isFailure = rejection === null || rejection.code === RESULT_TOO_LARGE;
     // A handler that obeys its signal has not failed.
-    if (rejection === null && !(signal.aborted && isAbortError(signal, thrown)))
+    if (isFailure && !(signal.aborted && isAbortError(signal, thrown)))
       this.#warn("an activity has failed", thrownFields(thrown));
     if (this.#decided !== null) return this.#decided;
     if (rejection === null) return failureOf(thrown);

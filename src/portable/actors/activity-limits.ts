@@ -2,6 +2,8 @@
 
 /** Maximum bytes of the JSON of an input, and of a result. */
 export const MAX_ACTIVITY_BYTES = 64 * 1024;
+/** The code of the rejection that replaces a result which cannot be stored. A retry would only repeat the work. */
+export const RESULT_TOO_LARGE = "hedgerow.result_too_large";
 /** Maximum unfinished activities of one actor. */
 export const MAX_ACTOR_ACTIVITIES = 1_000;
 /** Maximum bytes of all inputs of one step. They share a message and a commit with the state. */

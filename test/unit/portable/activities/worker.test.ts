@@ -127,6 +127,11 @@ function workerOf(work: ActivityDeclaration<object>, graceMs?: number) {
   return { worker, clock, nodes, polls, poll, pass, respond, give, outcomes, capacity, warnings };
 }
 
+const tooLarge = (text: string) => [
+  "rejection",
+  expect.objectContaining({ code: "hedgerow.result_too_large", text: expect.stringContaining(text) }),
+];
+
 describe("the outcome of a handler", () => {
   const throwing = (thrown: unknown) => () => Promise.reject(thrown);
   const failure = (text: string) => ["failure", expect.stringContaining(text)];
@@ -134,7 +139,7 @@ describe("the outcome of a handler", () => {
     ["returns", { run: (_, input) => [input] }, ["result", '["in"]']],
     ["returns nothing", { run() {} }, ["result", "null"]],
     ["returns no JSON", { run: () => ({ at: new Date() }) }, failure('Date in the field "at"')],
-    ["returns too much", { run: () => "é".repeat(32_768) }, failure("the limit is 65536")],
+    ["returns too much", { run: () => "é".repeat(32_768) }, tooLarge("the limit is 65536")],
     [
       "returns another type",
       { result: Integer, run: () => "1" },
@@ -317,14 +322,14 @@ test("an outcome is retried through an outage, and its lock is renewed until it 
   expect([outcomes(), nodes.renewals]).toEqual([[["result", "1"]], []]);
 });
 
-test("a result that a proxy refuses becomes a failure, and the others of its request are stored", async () => {
+test("a result that a proxy refuses ends its activity, and the others of its request are stored", async () => {
   const { give, pass, nodes, outcomes } = workerOf({ run: (_, length) => "x".repeat(length) });
   nodes.finishError = (attempts) =>
     JSON.stringify(attempts).length > 2_000 ? new HedgerowError("too_large", "413") : null;
   await give([1, 5_000, 2]);
   await pass(1_000);
   expect(outcomes().sort()).toEqual([
-    ["failure", expect.stringContaining("proxy")],
+    tooLarge("proxy"),
     ["result", '"x"'],
     ["result", '"xx"'],
   ]);

@@ -25,6 +25,7 @@ from .._runtime.timers import Timer
 from .._transport.block_meter import is_caused_by_block
 from .._types import Held
 from .declaration import DeclaredActivity
+from .limits import RESULT_TOO_LARGE
 from .types import Activity
 
 type Outcome = Oneof[Any, Any]
@@ -201,10 +202,10 @@ class Attempt:
 
 
 def _is_unexpected(failure: ProgramFailure, signal: HedgerowError | None) -> bool:
-    """False for a rejection, and for an error with which the function has only obeyed its signal."""
+    """False for the function's rejection, and for an error with which the function has only obeyed its signal."""
     error = failure.error
-    if rejection_of(error):
-        return False
+    if rejection := rejection_of(error):
+        return rejection.code == RESULT_TOO_LARGE
     is_signal = signal is not None and isinstance(error, HedgerowError) and error.message == signal.message
     return signal is None or not (is_signal or isinstance(error, asyncio.CancelledError) or is_interruption(error))
 

@@ -1,6 +1,7 @@
 """One activity of an actor's class: its checked functions, and the JSON of its input and result."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from inspect import Parameter
 from typing import Any, cast
 
@@ -8,12 +9,13 @@ from .._actors.call_value import CallValue
 from .._actors.signatures import may_be_annotated_as, value_type_for
 from .._arguments import check_callable
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._rejected import Rejected
 from .._states.converters import MisfitError
 from .._states.hints import signature_of
 from .._states.json_text import check_depth, describe, fix_of, parse_tree
 from .._states.step import Step
 from .decorator import ActivityOptions
-from .limits import DEFAULT_MAX_CONCURRENT, MAX_ACTIVITY_BYTES
+from .limits import DEFAULT_MAX_CONCURRENT, MAX_ACTIVITY_BYTES, RESULT_TOO_LARGE
 from .types import Activity, ActivityFailure, EndedActivity
 
 _POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
@@ -49,7 +51,7 @@ class DeclaredActivity:
     def dump_input(self, value: object) -> str:
         """Raises TypeError for a value of another type, and ValueError for one that is too large."""
         if self._input is not None:
-            return _dump(self._input, value)
+            return _dump(self._input, value, ValueError)
         if value is not None:
             raise TypeError(f"{self.title} takes no input: pass none, or add a parameter")
         return "null"
@@ -59,8 +61,8 @@ class DeclaredActivity:
         return None if self._input is None else _load(self._input, text)
 
     def dump_result(self, value: object) -> str:
-        """Raises like `dump_input`."""
-        return _dump(self._result, value)
+        """Raises TypeError for a value of another type, and `Rejected` for one that is too large."""
+        return _dump(self._result, value, partial(Rejected, RESULT_TOO_LARGE))
 
     def run(self, activity: Activity[Any], input: str) -> Any:
         return self._function(activity) if self._input is None else self._function(activity, self.load_input(input))
@@ -98,7 +100,7 @@ def _takes_activity(kind: type, word: str, method: Callable[..., object]) -> boo
     return len(parameters) == 4
 
 
-def _dump(declared: CallValue, value: object) -> str:
+def _dump(declared: CallValue, value: object, size_error: Callable[[str], Exception]) -> str:
     try:
         text = declared.dump(value)
     except (MisfitError, RecursionError) as error:
@@ -106,7 +108,7 @@ def _dump(declared: CallValue, value: object) -> str:
         raise TypeError(f"{describe(error, declared.name)}: {fix}") from None
     if (size := len(text.encode())) > MAX_ACTIVITY_BYTES:
         problem = f"{declared.name} has {size} bytes of JSON, and the limit is {MAX_ACTIVITY_BYTES}"
-        raise ValueError(f"{problem}: store the data elsewhere, and give its id")
+        raise size_error(f"{problem}: store the data elsewhere, and give its id")
     return text
 
 

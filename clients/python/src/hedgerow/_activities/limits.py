@@ -2,6 +2,8 @@
 
 MAX_ACTIVITY_BYTES = 64 * 1024
 """Maximum bytes of the JSON of an input, and of a result."""
+RESULT_TOO_LARGE = "hedgerow.result_too_large"
+"""The code of the rejection that replaces a result which cannot be stored. A retry would only repeat the work."""
 MAX_ACTOR_ACTIVITIES = 1_000
 """Maximum unfinished activities of one actor."""
 MAX_STEP_INPUT_BYTES = 2 * 1024 * 1024

@@ -15,7 +15,7 @@ from .._runtime.timers import sleep
 from .._transport.calls import Calls
 from .._transport.service import Service
 from .call_failures import CallFailures
-from .limits import MAX_ATTEMPTS_PER_CALL
+from .limits import MAX_ATTEMPTS_PER_CALL, RESULT_TOO_LARGE
 
 _MAX_BYTES = 256 * 1024
 """Maximum bytes of a request with several outcomes. That is well below the 1 MiB that nginx accepts by default."""
@@ -109,4 +109,5 @@ class OutcomeSender:
         if others:
             self._max_bytes = sum(size for _, size in batch.values()) // 2
         elif finished.outcome is not None and finished.outcome.field == "result":
-            finished.outcome = Oneof[Literal["failure"], str]("failure", f"the result was not stored: {error.message}")
+            rejection = pb.Rejection(code=RESULT_TOO_LARGE, text=f"the result was not stored: {error.message}")
+            finished.outcome = Oneof[Literal["rejection"], pb.Rejection]("rejection", rejection)

@@ -956,6 +956,7 @@ function isObjectArray(given) {
 
 // src/portable/actors/activity-limits.ts
 var MAX_ACTIVITY_BYTES = 64 * 1024;
+var RESULT_TOO_LARGE = "hedgerow.result_too_large";
 var MAX_ACTOR_ACTIVITIES = 1000;
 var MAX_STEP_INPUT_BYTES = 2 * 1024 * 1024;
 var MAX_ACTIVITY_NAMES = 64;
@@ -1640,7 +1641,11 @@ class CheckedActivity {
   async encodeResult(result, site) {
     const fail = this.#failOf("result");
     const json = faithfulJson(result ?? null, fail);
-    checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    try {
+      checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    } catch (error) {
+      throw new Rejected(RESULT_TOO_LARGE, messageOf(error));
+    }
     await this.#types.result?.check(JSON.parse(json), fail, site);
     return json;
   }
@@ -16605,8 +16610,9 @@ function charactersOf({ prefix, key, outcome }) {
 function withoutResult(attempt) {
   if (attempt.outcome.case !== "result")
     return attempt;
-  const value = "the result is too large for a proxy before the node: raise the proxy's limit";
-  return { ...attempt, outcome: { case: "failure", value } };
+  const text = "the result is too large for a proxy before the node: raise the proxy's limit";
+  const value = import_protobuf18.create(RejectionSchema, { code: RESULT_TOO_LARGE, text });
+  return { ...attempt, outcome: { case: "rejection", value } };
 }
 
 // src/portable/activities/worker-attempt.ts
@@ -16687,7 +16693,8 @@ class WorkerAttempt {
   #outcomeOfThrow(thrown) {
     const { signal } = this.#controller;
     const rejection = rejectionIn(thrown);
-    if (rejection === null && !(signal.aborted && isAbortError(signal, thrown)))
+    const isFailure = rejection === null || rejection.code === RESULT_TOO_LARGE;
+    if (isFailure && !(signal.aborted && isAbortError(signal, thrown)))
       this.#warn("an activity has failed", thrownFields(thrown));
     if (this.#decided !== null)
       return this.#decided;

@@ -1152,6 +1152,7 @@ function fieldText(path) {
 
 // src/portable/actors/activity-limits.ts
 var MAX_ACTIVITY_BYTES = 64 * 1024;
+var RESULT_TOO_LARGE = "hedgerow.result_too_large";
 var MAX_ACTOR_ACTIVITIES = 1000;
 var MAX_STEP_INPUT_BYTES = 2 * 1024 * 1024;
 var MAX_ACTIVITY_NAMES = 64;
@@ -1284,7 +1285,11 @@ class CheckedActivity {
   async encodeResult(result, site) {
     const fail = this.#failOf("result");
     const json = faithfulJson(result ?? null, fail);
-    checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    try {
+      checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    } catch (error) {
+      throw new Rejected(RESULT_TOO_LARGE, messageOf(error));
+    }
     await this.#types.result?.check(JSON.parse(json), fail, site);
     return json;
   }
@@ -16279,8 +16284,9 @@ function charactersOf({ prefix, key, outcome }) {
 function withoutResult(attempt) {
   if (attempt.outcome.case !== "result")
     return attempt;
-  const value = "the result is too large for a proxy before the node: raise the proxy's limit";
-  return { ...attempt, outcome: { case: "failure", value } };
+  const text = "the result is too large for a proxy before the node: raise the proxy's limit";
+  const value = create16(RejectionSchema, { code: RESULT_TOO_LARGE, text });
+  return { ...attempt, outcome: { case: "rejection", value } };
 }
 
 // src/portable/activities/worker-attempt.ts
@@ -16361,7 +16367,8 @@ class WorkerAttempt {
   #outcomeOfThrow(thrown) {
     const { signal } = this.#controller;
     const rejection = rejectionIn(thrown);
-    if (rejection === null && !(signal.aborted && isAbortError(signal, thrown)))
+    const isFailure = rejection === null || rejection.code === RESULT_TOO_LARGE;
+    if (isFailure && !(signal.aborted && isAbortError(signal, thrown)))
       this.#warn("an activity has failed", thrownFields(thrown));
     if (this.#decided !== null)
       return this.#decided;

@@ -1092,6 +1092,7 @@ function encodeNumber(value, start, end) {
 
 // src/portable/actors/activity-limits.ts
 var MAX_ACTIVITY_BYTES = 64 * 1024;
+var RESULT_TOO_LARGE = "hedgerow.result_too_large";
 var MAX_ACTOR_ACTIVITIES = 1000;
 var MAX_STEP_INPUT_BYTES = 2 * 1024 * 1024;
 var MAX_ACTIVITY_NAMES = 64;
@@ -1214,7 +1215,11 @@ class CheckedActivity {
   async encodeResult(result, site) {
     const fail = this.#failOf("result");
     const json = faithfulJson(result ?? null, fail);
-    checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    try {
+      checkBytesOfText(this.#nameOf("result"), json, MAX_ACTIVITY_BYTES);
+    } catch (error) {
+      throw new Rejected(RESULT_TOO_LARGE, messageOf(error));
+    }
     await this.#types.result?.check(JSON.parse(json), fail, site);
     return json;
   }

@@ -211,6 +211,11 @@ describe.each([OLDEST, NEWEST])("Django $django", (version) => {
     expect(connections()).toBe(0);
   });
 
+  shopTest("Celery and Huey can import the app's module `tasks`, with any Django", async (shop) => {
+    const source = "import hedgerow.django.tasks as tasks; print(hasattr(tasks, 'Backend'))";
+    expect(await shop.shell(source)).toBe(version === OLDEST ? "False\n" : "True\n");
+  });
+
   shopTest("the server of ChannelsLiveServerTestCase reaches no cluster", async (shop) => {
     const connections = await addAppTests(shop);
     await shop.append("shop/test_sockets.py", LIVE_SERVER_TEST);

@@ -129,7 +129,10 @@ function workerOf(work: ActivityDeclaration<object>, graceMs?: number) {
 
 const tooLarge = (text: string) => [
   "rejection",
-  expect.objectContaining({ code: "hedgerow.result_too_large", text: expect.stringContaining(text) }),
+  expect.objectContaining({
+    code: "hedgerow.result_too_large",
+    text: expect.stringContaining(text),
+  }),
 ];
 
 describe("the outcome of a handler", () => {
@@ -328,11 +331,7 @@ test("a result that a proxy refuses ends its activity, and the others of its req
     JSON.stringify(attempts).length > 2_000 ? new HedgerowError("too_large", "413") : null;
   await give([1, 5_000, 2]);
   await pass(1_000);
-  expect(outcomes().sort()).toEqual([
-    tooLarge("proxy"),
-    ["result", '"x"'],
-    ["result", '"xx"'],
-  ]);
+  expect(outcomes().sort()).toEqual([tooLarge("proxy"), ["result", '"x"'], ["result", '"xx"']]);
 });
 
 test("10,000 attempts share ten renewals, and their outcomes share requests of at most 256", async () => {

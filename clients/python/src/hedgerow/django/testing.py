@@ -59,12 +59,15 @@ def pass_time(delay: Seconds, *, run_activities: bool = False) -> None:
 
 
 def run_tasks() -> None:
-    """Runs the enqueued tasks that are due, and those that they enqueue. `pass_time` makes later ones due."""
+    """Runs the enqueued tasks that are due, and those that they enqueue. `pass_time` makes later ones due.
+
+    A task's error raises `HandlerFailedError`, unless it is a `Rejected`, or `expect_failures` expects it.
+    """
     run_queued_calls(run_activities=True)
 
 
 def expect_failures(*kinds: type[Exception]) -> AbstractContextManager[list[BaseException]]:
-    """In its block, queued calls, alarms and activities may fail with these errors, and are retried as in production.
+    """In its block, tasks, queued calls, alarms and activities may fail with these errors, as in production.
 
     It yields the list of those errors, and raises AssertionError if there was none. Without `kinds` any error counts.
 

@@ -25,7 +25,10 @@ from ..._log import WARNING_INTERVAL, logger
 from ..._rejected import rejection_of
 from ..._runtime.clock import now
 from ..._worker_name import worker_name
+from .._client import _offline, _real_client
+from .._due_work import note_task_failure
 from .._request import as_request
+from .._test_runs import is_testing
 from ._record import MAX_VALUE_BYTES, PREFIX, End, Record, Start, current_time, dump_value, error_of, stored_size
 from ._task import AnyTask, check_arguments, find_task, pause_after, timeout_of
 
@@ -61,6 +64,14 @@ def warn_of_wait(key: str, reason: str) -> None:
 def sender_of(record: Record) -> type:
     """The sender of the signals."""
     return type(task_backends[record.call.backend])
+
+
+def _fail_test(title: str, error: BaseException) -> None:
+    """Lets `run_tasks` raise the error, which is otherwise only a result."""
+    if offline := _offline():
+        offline.offline_cluster().note_failure(title, error)
+    else:
+        note_task_failure(_real_client(), title, error)
 
 
 class _Attempt:
@@ -102,6 +113,8 @@ class _Attempt:
         running = asyncio.current_task()
         assert running is not None
         self._cancel = partial(running.get_loop().call_soon_threadsafe, running.cancel)
+        if self._outcome is not None:  # the timeout has passed already
+            running.cancel()
         return await self._task.acall(*args, **kwargs)
 
     def _dump_returned(self, returned: object) -> str:
@@ -156,6 +169,8 @@ class _Attempt:
         if lost in (None, "canceled"):  # after any other signal the client drops the outcome
             record.add_end(end)
             self._report(end)
+            if not isinstance(returned, str) and rejection_of(returned) is None and is_testing():
+                _fail_test(f"the task {record.call.path}", returned)
         return Outcome(self._start, end)
 
     def _lost_code(self) -> str | None:

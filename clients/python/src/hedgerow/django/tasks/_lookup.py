@@ -1,7 +1,6 @@
 """Finds a task wherever it is: in the open transaction, in the inbox, or in its actor."""
 
 import json
-import os
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -12,7 +11,7 @@ from ..._actors.declaration import declaration_of
 from ..._from_wire import time_of
 from ..._gen.hedgerow.v1 import hedgerow_pb as pb
 from ..._transport.service import Service
-from .._client import _offline, _shared_client, worker_clients
+from .._client import _offline, _real_client
 from .._settings import read_settings
 from ._actor import TaskActor
 from ._record import PREFIX, Call, End, Record, Start, error_of
@@ -37,7 +36,7 @@ def find_record(id: str) -> Record | None:
     for _, callback, *_ in reversed(connections[read_settings().database].run_on_commit):
         if isinstance(callback, Uncommitted) and callback.id == id:
             return Record(callback.call)
-    return _committed_record(worker_clients.get(os.getpid()) or _shared_client(), id)
+    return _committed_record(_real_client(), id)
 
 
 def _committed_record(client: Cluster, id: str) -> Record | None:

@@ -36,7 +36,7 @@ class Task(AnyTask):
     retries: int = 0
     """Maximum further attempts after errors and timeouts. None follows a `hedgerow.Rejected`."""
     timeout: Seconds | None = None
-    """Time after which an attempt fails with `TimeoutError`. Default and maximum: a day."""
+    """Time after which an attempt fails with `TimeoutError`, at most a day. Without it, a task fails after a day."""
     first_pause: Seconds = _FIRST_PAUSE
     """Pause before the first retry. It doubles with each further one."""
     longest_pause: Seconds = _LONGEST_PAUSE

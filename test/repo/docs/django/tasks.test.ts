@@ -1,0 +1,52 @@
+// The backend for Django's tasks. ../frameworks/django-tasks.test.ts has the crashes.
+import { expect, test } from "bun:test";
+import { outputOf, type Shop, stop, untilPrinted } from "./shop.ts";
+import { createTaskShop, startTaskWorker } from "./task-shop.ts";
+
+/** The first test may install Python's packages. */
+const TIMEOUT_MS = 420_000;
+
+const shopTest = (title: string, body: (shop: Shop) => Promise<void>): void =>
+  test(title, async () => body(await createTaskShop()), TIMEOUT_MS);
+
+/** A newer web server. The new queue's task is enqueued first, so it has met the old worker when the mail is done. */
+const ENQUEUE_AND_FOLLOW = `
+from django.tasks import task_backends
+from shop.tasks import echo
+from shop.waits import status_of, until
+task_backends["default"].queues.add("new")
+new, plain, mail = results = [echo.using(queue_name=name).enqueue() for name in ("new", "default", "mail")]
+print("without a worker:", *map(status_of, results))
+until(lambda: status_of(mail) == "SUCCESSFUL")
+print("after the mail:", *map(status_of, results))
+until(lambda: all(status_of(each) == "SUCCESSFUL" for each in results))`;
+
+shopTest("tasks follow Django's contract, with a node and without one", async (shop) => {
+  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 11 tests");
+});
+
+shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it", async (shop) => {
+  await shop.startNode(undefined, "tasks/,holds/");
+  const web = shop.start("python manage.py shell -v 0 -c", ENQUEUE_AND_FOLLOW);
+  await untilPrinted(web, "without a worker: READY READY READY");
+  const old = await startTaskWorker(shop, "--queue", "mail");
+  expect(outputOf(old)).toContain("The worker runs tasks of the queues mail.");
+  await untilPrinted(web, "after the mail: READY READY SUCCESSFUL");
+  await untilPrinted(old, "waits for another worker, since here TASKS has no queue 'new'");
+  expect(await stop(old)).toBe(0);
+
+  await shop.append("mysite/settings.py", 'TASKS["default"]["QUEUES"].append("new")\n');
+  const worker = await startTaskWorker(shop);
+  expect(outputOf(worker)).toContain("default, mail, new; actors holds/; cron jobs sales-report.");
+  expect(await web.ended(), outputOf(web)).toBe(0);
+  expect(await stop(worker)).toBe(0);
+});
+
+shopTest("on SQLite the system check warns, and `enqueue` names the fix", async (shop) => {
+  await shop.edit("mysite/settings.py", "backends.postgresql", "backends.sqlite3");
+  const source = `from django.core.management import call_command; call_command("check")
+from shop.tasks import echo; echo.enqueue()`;
+  const output = await shop.shell(source, 1);
+  expect(output).toContain("(hedgerow.W001)");
+  expect(output).toMatch(/ImproperlyConfigured: .* is SQLite, and stores no tasks: use PostgreSQL/);
+});

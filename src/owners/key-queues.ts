@@ -63,7 +63,7 @@ interface KeyQueue {
 
 /** What a key's turns pass on, until it is idle. */
 interface Backlog {
-  readonly waiters: WaiterQueue;
+  readonly waiters: WaiterQueue<KeyWaiter>;
   readonly overload: OverloadGuard;
   /** The method of the message that has the turn. */
   running: string | null;
@@ -211,7 +211,7 @@ export class KeyQueues {
       throw new HedgerowError("overloaded", `${problem}: try again later`);
     }
     if (queue.backlog !== null) return queue.backlog;
-    const waiters = new WaiterQueue();
+    const waiters = new WaiterQueue<KeyWaiter>();
     const overload = new OverloadGuard(this.clock, message.key, waiters);
     queue.backlog = { waiters, overload, running: methodOf(queue.message) };
     return queue.backlog;

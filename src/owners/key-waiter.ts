@@ -26,7 +26,7 @@ export interface WaiterHost {
 interface KeyWaiterOptions extends Pick<KeyWaiter, "message" | "method" | "since" | "ahead"> {
   readonly operation: Operation;
   /** The key's queue. The caller adds the waiter to it. */
-  readonly waiters: WaiterQueue;
+  readonly waiters: WaiterQueue<KeyWaiter>;
   readonly chainable: ChainableCall | undefined;
 }
 
@@ -42,7 +42,7 @@ export class KeyWaiter implements Expiring {
   /** Present for a call of an actor. */
   readonly asCall: JoinableCall | undefined;
   readonly #operation: Operation;
-  readonly #waiters: WaiterQueue;
+  readonly #waiters: WaiterQueue<KeyWaiter>;
   readonly #timeoutMs: number;
   readonly #result = Promise.withResolvers<KeyTurn | Uint8Array>();
   /** null unless the call is in a chain. `deferred` is the first error of `fail` since it has joined. */

@@ -1,5 +1,6 @@
 import { checkExpectedEnd, longQueueError, QueuePace } from "../concurrency/queue-pace.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import type { KeyWaiter } from "./key-waiter.ts";
 import { lateTurnError, notStartedError } from "./turn-errors.ts";
 import type { WaiterQueue } from "./waiter-queue.ts";
 
@@ -22,7 +23,7 @@ export class OverloadGuard {
   constructor(
     private readonly clock: Clock,
     private readonly key: string,
-    private readonly waiters: WaiterQueue,
+    private readonly waiters: WaiterQueue<KeyWaiter>,
   ) {
     this.#scannedAt = clock.now();
   }

@@ -127,6 +127,7 @@ const SPILL_STOPS = "test/process/long/spill-stops.test.ts";
 const DELETED_ACTORS = "test/process/long/{deleted-actors,erased-actor,kept-history}.test.ts";
 const FAILING_ALARMS = "test/interop/failing-alarms.test.ts";
 const JOBS_DUE_TOGETHER = "test/interop/jobs-due-together.test.ts";
+const TASK_FAULTS = "test/interop/task-faults.test.ts";
 const STARVED_JOBS = "test/interop/starved-jobs.test.ts";
 const ACTOR_COMMANDS_BEHIND_NGINX = "test/interop/actor-commands-behind-nginx.test.ts";
 const LOCKS_BEHIND_NGINX = "test/interop/locks-behind-nginx.test.ts";
@@ -174,6 +175,7 @@ export const EXTENDED_ONLY: readonly string[] = [
   PLATFORM_ROLLOUT,
   FAILING_ALARMS,
   JOBS_DUE_TOGETHER,
+  TASK_FAULTS,
   STARVED_JOBS,
   ACTOR_COMMANDS_BEHIND_NGINX,
   LOCKS_BEHIND_NGINX,
@@ -345,6 +347,12 @@ const OTHER_PARTS: Readonly<Record<string, Part & Required<Pick<Part, "dependsOn
     lanes: 1,
     needs: [...CLIENT_NEEDS, "haproxy", "nginx"],
     isLong: true,
+  },
+  tasks: {
+    files: [TASK_FAULTS],
+    dependsOn: [ACTORS, ATTACHMENTS, `${PYTHON}/django/**`].flat(),
+    lanes: 1,
+    needs: ["haproxy", "python-client", ...CLUSTER_NEEDS],
   },
   "activity-cuts": {
     files: ["test/simulation/slow/activity-cuts.test.ts"],

@@ -23,11 +23,11 @@ export interface ActivityBed extends AsyncDisposable {
 /** A process that prints `ready`, and then a line for each run: the activity's number, and milliseconds since the epoch. */
 export class ActivityService implements AsyncDisposable {
   onRun: (number: number, time: number) => void = () => {};
-  readonly process: Subprocess;
+  readonly process: Subprocess<"pipe">;
   #isReady = false;
 
   private constructor(command: readonly string[]) {
-    const child = Bun.spawn([...command], { stdin: "ignore", stderr: "inherit" });
+    const child = Bun.spawn([...command], { stdin: "pipe", stderr: "inherit" });
     track(child);
     this.process = child;
     createInterface({ input: Readable.from(child.stdout) }).on("line", (line) => {

@@ -1,13 +1,8 @@
 import { join } from "node:path";
-import { $, SQL } from "bun";
+import { SQL } from "bun";
 import { installNpmPeer } from "../../harness/npm-peer.ts";
-import {
-  contenderPath,
-  processorTimeUs,
-  repository,
-  requireProgram,
-  treeProcessorTimeUs,
-} from "../../harness/processes.ts";
+import { contenderPath, processorTimeUs, treeProcessorTimeUs } from "../../harness/processes.ts";
+import { installPythonPeer } from "../../harness/python-peer.ts";
 import { startPostgres } from "../postgres/server.ts";
 import { type ActivityBed, ActivityService, countCommits } from "./activity-bed.ts";
 
@@ -21,11 +16,7 @@ const INSTALLERS = {
     return ["node", join(await installNpmPeer("dbos", ["@dbos-inc/dbos-sdk@5.3.0"]), "worker.mjs")];
   },
   async python(): Promise<string[]> {
-    requireProgram("python3", "python3-venv");
-    const environment = join(repository, "dist/bench/dbos-python");
-    const python = join(environment, "bin/python");
-    if (!(await Bun.file(python).exists())) await $`python3 -m venv ${environment}`;
-    await $`${python} -m pip --disable-pip-version-check install -q dbos==3.9.0`;
+    const python = await installPythonPeer("dbos-python", ["dbos==3.9.0"]);
     return [python, contenderPath("dbos/worker.py")];
   },
 };

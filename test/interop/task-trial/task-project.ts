@@ -147,7 +147,10 @@ export class TaskProject implements AsyncDisposable {
     return this.#workers.flatMap(({ events, child }) => {
       const raised = new Set(events.raised.map(({ run }) => run));
       const wasKilled = child.signalCode === "SIGKILL";
-      return events.began.map((each) => ({ ...each, mayRepeat: wasKilled || raised.has(each.run) }));
+      return events.began.map((each) => ({
+        ...each,
+        mayRepeat: wasKilled || raised.has(each.run),
+      }));
     });
   }
 

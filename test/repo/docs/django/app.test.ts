@@ -62,6 +62,27 @@ class Query:
         time.sleep(1.2)
 `;
 
+const FAKE_TIME_TEST = `
+import datetime, freezegun, time_machine
+from django.test import SimpleTestCase
+from django.utils import timezone
+from hedgerow.django import get_actor
+from hedgerow.django.testing import pass_time
+from .actors import Hold
+
+class FakeTimeTests(SimpleTestCase):
+    def test(self):
+        start, minute = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC), datetime.timedelta(minutes=1)
+        for id, fake in enumerate([freezegun.freeze_time(start), time_machine.travel(start, tick=False)]):
+            with fake:
+                get_actor(Hold, id).call(Hold.start)
+                pass_time(10 * minute - datetime.timedelta(microseconds=1))
+                self.assertEqual(get_actor(Hold, id).state().status, "held")
+                pass_time(datetime.timedelta(microseconds=1))
+                self.assertEqual(get_actor(Hold, id).state().status, "expired")
+                self.assertEqual(timezone.now(), start + 10 * minute * (id + 1))
+`;
+
 const SLOW_ACTOR = `
 import dataclasses, time
 @hedgerow.actor("slow/")
@@ -97,6 +118,23 @@ unittest.TestSuite([unittest.FunctionTestCase(print)]).run(unittest.TestResult()
   const count = `from hedgerow.django import cluster
 print("stored:", len(cluster.inspect_actor("holds/1", timeout=60).queued_calls))`;
   expect(await shop.shell([setUp, endedRun, QUEUE_HOLD, count].join("\n"))).toContain("stored: 1");
+});
+
+shopTest("the check of the fields passes, until a field is renamed", async (shop) => {
+  const command = "python manage.py hedgerow fields";
+  await shop.run(command);
+  const recorded = await Bun.file(join(shop.folder, "hedgerow-fields.json")).json();
+  expect(Object.keys(recorded)).toEqual(["holds/"]);
+  await shop.run(`${command} --check`);
+  await shop.edit("shop/actors.py", "status: str =", "phase: str =");
+  expect(await shop.run(`${command} --check`, 1)).toMatch(
+    /^CommandError.*'status' is gone, and 'phase' is new: for a rename raise version to 2/s,
+  );
+});
+
+shopTest("pass_time moves the clocks of freezegun and time-machine", async (shop) => {
+  await shop.append("shop/test_fake_time.py", FAKE_TIME_TEST);
+  expect(await shop.run("python manage.py test shop.test_fake_time")).toContain("Ran 1 test");
 });
 
 shopTest(`${PAGE}, "manage": dev runs a queued call's alarm, and follows edits`, async (shop) => {

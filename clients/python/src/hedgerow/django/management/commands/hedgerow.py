@@ -1,4 +1,4 @@
-"""`manage.py hedgerow worker` and `manage.py hedgerow dev`."""
+"""`manage.py hedgerow worker`, `dev` and `fields`."""
 
 import subprocess
 import threading
@@ -13,6 +13,8 @@ from django.db import DatabaseError, OperationalError, connections
 from ...._actors.inbox_check import find_inbox_problem
 from ...._cluster import Cluster
 from ...._errors import HedgerowError, StoppedError, UnauthenticatedError
+from ...._fields.check import check_fields
+from ...._fields.fields_file import FILE_NAME, FieldsError
 from ....testing import _find_command
 from ..._declarations import discover, locked_work, schedules
 from ..._node import store_flags
@@ -29,7 +31,9 @@ class Command(BaseCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         modes = "worker: call the nodes at HEDGEROW_SERVER; dev: also start a node, and restart after each edit"
-        parser.add_argument("mode", choices=["worker", "dev"], help=modes)
+        modes += f"; fields: record the actors' fields in {FILE_NAME}, unless a change needs a new version"
+        parser.add_argument("mode", choices=["worker", "dev", "fields"], help=modes)
+        parser.add_argument("--check", action="store_true", help="with fields: only fail if the file is stale")
         parser.add_argument("--noreload", action="store_true", help="do not restart after an edit")
         probe = "respond to a readiness probe by HTTP, such as at :3000"
         parser.add_argument("--ready-addr", metavar="[HOST]:PORT", help=probe)
@@ -37,6 +41,11 @@ class Command(BaseCommand):
         parser.add_argument("--queue", action="append", dest="queues", metavar="NAME", help=only)
 
     def handle(self, *args: str, mode: str, noreload: bool, ready_addr: str | None, **options: Any) -> None:
+        if mode == "fields":
+            self._check_fields(may_write=not options["check"])
+            return
+        if options["check"]:
+            raise CommandError(f"{mode} has no --check: run `manage.py hedgerow fields --check`")
         if is_testing():
             raise CommandError("a test must not run a worker of your cluster: use hedgerow.django.testing.NodeTestCase")
         reloads = mode == "dev" and not noreload
@@ -106,6 +115,14 @@ class Command(BaseCommand):
                 raise CommandError("the node did not start: see its error above")
             self._say(f"A node runs at {found.server}, and keeps its data in {place}.")
             yield
+
+    def _check_fields(self, *, may_write: bool) -> None:
+        """Leaves out the actor of the tasks, so an update of Hedgerow does not change the file."""
+        actors = [kind for kind in discover().values() if not kind.__module__.startswith("hedgerow.")]
+        try:
+            self._say(check_fields(actors, project_folder() / FILE_NAME, may_write=may_write))
+        except FieldsError as error:
+            raise CommandError(error) from None
 
     def _check_inbox(self, client: Cluster, prefixes: list[str]) -> None:
         """Only warns, since the worker still serves direct calls, alarms and jobs."""

@@ -135,6 +135,8 @@ class _ConverterBuilder:
     def _build_class(self, kind: Any) -> Converter:
         if isinstance(kind, abc.Hashable) and kind in _SIMPLE_CONVERTERS:
             return _SIMPLE_CONVERTERS[kind]
+        if isinstance(kind, type) and (real := _real_class_of(kind)):
+            return _SIMPLE_CONVERTERS[real]
         if is_model(kind):
             return self._build_model(kind)
         if isinstance(kind, type) and issubclass(kind, Enum):
@@ -179,6 +181,12 @@ class _ConverterBuilder:
         converters = [self.build(each) for each in annotations]
         self._open_types.pop()
         return converters
+
+
+def _real_class_of(kind: type) -> type | None:
+    """Recognizes freezegun's `date` and `datetime`, which a module gets if a test with a frozen clock imports it."""
+    base: Any = kind.__base__
+    return base if base in _SIMPLE_CONVERTERS and issubclass(base, date) and isinstance(base.min, kind) else None
 
 
 def _check_constructor(kind: type) -> None:

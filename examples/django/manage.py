@@ -1,4 +1,4 @@
-"""A ticket shop that holds an order's seats for ten minutes. Needs PostgreSQL, and requirements.txt."""
+"""A ticket shop that holds an order's seats for ten minutes. Needs PostgreSQL, requirements.txt and CHARGES_URL."""
 
 import os
 

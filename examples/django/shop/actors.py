@@ -1,40 +1,30 @@
-"""Each order has an actor, which decides between its payment and its expiry."""
+"""Each customer has a wishlist, which reminds them a day after its last change."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
+
+from django.contrib.auth.models import User
 
 import hedgerow
 
-from .live import announce
-from .models import Order
 
-
-@hedgerow.actor("holds/")
+@hedgerow.actor("wishlists/")
 @dataclass
-class Hold:
-    status: str = "held"
+class Wishlist:
+    shows: list[int] = field(default_factory=list)
 
     @hedgerow.method
-    def start(self, step: hedgerow.Step) -> None:
-        step.set_alarm(timedelta(minutes=10), Hold.expire)
-
-    @hedgerow.method
-    def pay(self, step: hedgerow.Step) -> None:
-        if self.status == "expired":
-            raise hedgerow.Rejected("expired")
-        self.status = "paid"
-        step.start(Hold.save, self.status)
+    def add(self, step: hedgerow.Step, show_id: int) -> list[int]:
+        self.shows = [*self.shows, show_id][-100:]
+        step.set_alarm(timedelta(days=1), Wishlist.remind)  # replaces the earlier deadline
+        return self.shows
 
     @hedgerow.alarm
-    def expire(self, step: hedgerow.Step) -> None:
-        if self.status == "held":
-            self.status = "expired"
-            step.start(Hold.save, self.status)
+    def remind(self, step: hedgerow.Step) -> None:
+        step.start(Wishlist.send_mail, self.shows)
 
     @hedgerow.activity
     @staticmethod
-    def save(activity: hedgerow.Activity, status: str) -> None:  # retried until it succeeds
-        order = Order.objects.get(pk=activity.key.removeprefix("holds/"))
-        order.status = status
-        order.save(update_fields=["status"])
-        announce(order.show)
+    def send_mail(activity: hedgerow.Activity, shows: list[int]) -> None:
+        user = User.objects.get(pk=activity.key.removeprefix("wishlists/"))
+        user.email_user("Your wishlist", f"{len(shows)} shows are waiting.")

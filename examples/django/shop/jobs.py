@@ -1,5 +1,12 @@
+import sys
+
+import sentry_sdk
+from django.dispatch import receiver
+from django.tasks.signals import task_finished
+
 import hedgerow
 from hedgerow.django import schedule
+from hedgerow.django.signals import handler_failed
 
 from .models import Order
 
@@ -7,3 +14,9 @@ from .models import Order
 @schedule("sales-report", "30 2 * * *")
 def report_sales(run: hedgerow.Run) -> None:
     print("paid orders:", Order.objects.filter(status="paid").count())
+
+
+@receiver([task_finished, handler_failed])
+def report_failure(**kwargs: object) -> None:
+    if error := sys.exception():
+        sentry_sdk.capture_exception(error)

@@ -1,14 +1,18 @@
+from datetime import timedelta
+
+from django.contrib.auth.decorators import login_required
 from django.db import transaction
 from django.http import HttpRequest, JsonResponse
 from django.shortcuts import get_object_or_404
+from django.utils import timezone
 from django.views.decorators.http import require_POST
 
-import hedgerow
-from hedgerow.django import get_actor, queue_call
+from hedgerow.django import aget_actor
 
-from .actors import Hold
+from .actors import Wishlist
 from .live import announce
 from .models import Order, Show
+from .tasks import charge, expire
 
 
 @require_POST
@@ -19,16 +23,25 @@ def place_order(request: HttpRequest, show_id: int) -> JsonResponse:
         if not 0 < seats <= show.free_seats():
             return JsonResponse({"error": "sold_out"}, status=409)
         order = Order.objects.create(show=show, seats=seats)
-        queue_call(Hold, order.pk, Hold.start)
+        expire.using(run_after=timezone.now() + timedelta(minutes=10)).enqueue(order.pk)
     announce(show)
     return JsonResponse({"order": order.pk})
 
 
 @require_POST
 def pay(request: HttpRequest, order_id: int) -> JsonResponse:
-    order = get_object_or_404(Order, pk=order_id)
-    try:
-        get_actor(Hold, order.pk).call(Hold.pay)
-    except hedgerow.RejectedError as error:
-        return JsonResponse({"error": error.rejection.code}, status=409)
-    return JsonResponse({"status": "paid"})
+    with transaction.atomic():
+        order = get_object_or_404(Order.objects.select_for_update(), pk=order_id)
+        if order.status == "held":
+            order.status = "charging"
+            order.save()
+            charge.enqueue(order.pk)
+    return JsonResponse({"status": order.status})
+
+
+@require_POST
+@login_required
+async def wish(request: HttpRequest, show_id: int) -> JsonResponse:
+    user = await request.auser()
+    shows = await aget_actor(Wishlist, str(user.pk)).call(Wishlist.add, show_id)
+    return JsonResponse({"shows": shows})

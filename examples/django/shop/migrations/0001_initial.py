@@ -18,6 +18,7 @@ class Migration(migrations.Migration):
                 ("show", models.ForeignKey("shop.Show", models.CASCADE)),
                 ("seats", models.IntegerField()),
                 ("status", models.TextField(default="held")),
+                ("error", models.TextField(blank=True)),
             ],
         ),
     ]

@@ -37,7 +37,7 @@ async function copyProject(project: Project, folder: string): Promise<void> {
 export const outputOf = ({ stdout, stderr }: Process): string => stdout + stderr;
 
 /** The guide's command under the comment with this name. */
-export function commandOf(name: "develop" | "worker"): string {
+export function commandOf(name: "develop" | "fields" | "worker"): string {
   const block = blocksOf(PAGE).find((each) => each.name === name);
   if (block === undefined) throw new Error(`${PAGE} has no command ${name}`);
   return block.source.trim();

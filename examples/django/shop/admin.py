@@ -11,7 +11,7 @@ admin.site.register(Show)
 
 @admin.register(Order)
 class OrderAdmin(admin.ModelAdmin):
-    list_display = readonly_fields = ["id", "status", "error"]
+    list_display = ["id", "status", "error"]
     list_filter = ["status"]
     actions = ["retry_charges"]
 

@@ -99,7 +99,7 @@ class Slow:
         step.lost.wait()
 `;
 
-shopTest(`${PAGE}, "shop": its tests and those of the helpers reach no cluster`, async (shop) => {
+shopTest("the shop's tests and those of the helpers reach no cluster", async (shop) => {
   const connections = await addAppTests(shop);
   expect(await shop.run("python manage.py test")).toContain(`Ran ${APP_TESTS} tests`);
   expect(connections()).toBe(0);
@@ -189,7 +189,7 @@ test(
 );
 
 shopTest(
-  `${PAGE}, "mysite": no handler or activity gets a connection that is older than CONN_MAX_AGE`,
+  "no handler or activity gets a connection that is older than CONN_MAX_AGE",
   async (shop) => {
     await shop.append("mysite/settings.py", '\nDATABASES["default"]["CONN_MAX_AGE"] = 1\n');
     await shop.append("mysite/settings.py", 'HEDGEROW = {"THREADS": 1}\n');
@@ -211,7 +211,7 @@ while phases := [each.phase for each in cluster.inspect_actor("queries/1").activ
   },
 );
 
-shopTest(`${PAGE}, "mysite": on SQLite dev runs, and a queued call names the fix`, async (shop) => {
+shopTest("on SQLite dev runs, and a queued call names the fix", async (shop) => {
   await shop.edit("mysite/settings.py", "backends.postgresql", "backends.sqlite3");
   await shop.run("python manage.py migrate");
   await shop.append("shop/jobs.py", NEW_ACTOR);

@@ -182,7 +182,7 @@ export class BusyWorkload {
     const data = JSON.stringify({ method, args: [JSON.stringify(order)] }).padEnd(messageBytes);
     const send = () => owners.messages.send(key, data, { timeoutMs, ...(hasId && { id: name }) });
     try {
-      const reply = await withPassedCallers(isNested ? `outer=others/1` : "", undefined, send);
+      const reply = await withPassedCallers(isNested ? "outer=others/1" : "", undefined, send);
       return { outcome: "replied", run: JSON.parse(textOf(reply)).trimEnd() };
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
@@ -219,7 +219,7 @@ export class BusyWorkload {
       const run = /run-\d+/.exec(message)?.[0]; // none if its process has died, or beyond a limit
       return run === undefined ? { outcome: "not done" } : { outcome: "failed", run };
     }
-    if (NOT_DONE_CODES.includes(code) || message.includes("not started"))
+    if (NOT_DONE_CODES.includes(code) || (code === "timeout" && message.includes("not started")))
       return { outcome: "not done" };
     if (!UNKNOWN_CODES.includes(code))
       this.violations.push(`${name} ended with ${code}: ${message}`);

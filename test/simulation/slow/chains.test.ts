@@ -90,13 +90,13 @@ const CONTROLS: Control[] = [
   ["verdicts leave before the commit", replyBeforeCommit, shortCalm, 3, /^42 verdict before/],
   ["a plain actor's chain passes a change", broken.treatAllAsPure, shortCalm, 3, /^41 unstored/],
   ["a failed step's state is passed on", broken.passOnRejectedStates, shortCalm, 3, /^42 failed/],
-  ["a large step fails its chain", broken.failChainsOfLargeSteps, shortCalm, 183, /^innocent/],
+  ["a large step fails its chain", broken.failChainsOfLargeSteps, shortCalm, 603, /^innocent/],
 
   ["an id joins a chain twice", broken.joinRepeatedIds, shortCalm, 63, /^50 /],
-  ["a chain reads one record", broken.readFirstRecord, shortCalm, 3, /^50 /],
+  ["a chain reads one record", broken.readFirstRecord, shortCalm, 63, /^50 /],
   ["a chain stores one record", broken.storeFirstRecord, shortCalm, 3, /^50 /],
 
-  ["followers overtake a due alarm", broken.overtakeAlarms, shortFaults, 363, /^47 overtaken/],
+  ["followers overtake a due alarm", broken.overtakeAlarms, shortFaults, 483, /^47 overtaken/],
   ["a chain passes its own due alarm", broken.passOwnAlarms, shortCalm, 3, /^47 passed own/],
 
   ["a chain stores one start", broken.storeFirstStart, shortCalm, 3, /^52 activity not in/],

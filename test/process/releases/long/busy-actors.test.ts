@@ -23,7 +23,7 @@ const LEASE_MS = 3_000;
 const OUTAGE_MS = 1.7 * LEASE_MS;
 const WAIT_MS = 120_000;
 const TIMEOUT_MS = 900_000;
-const UNKNOWN_CODES: readonly string[] = ["timeout", "outcome_unknown"];
+const UNKNOWN_CODES: readonly string[] = ["timeout", "outcome_unknown", "stopped"];
 const LANGUAGES = ["Python", "Go", "Node"] as const;
 
 /** Today's client in a language, or the last release's in Node. */

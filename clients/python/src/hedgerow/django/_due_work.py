@@ -15,6 +15,7 @@ from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._transport.service import Service
 from ._declarations import discover
 from ._settings import read_settings
+from ._test_failures import task_failures
 
 _TIMEOUT = 60
 _POLL_INTERVAL = 0.02
@@ -23,8 +24,6 @@ _QUIET_READS = 2
 
 _raised_failures = WeakKeyDictionary[Cluster, set[tuple[str, str]]]()
 """For each test's worker, the titles and errors that the test has seen. It can then wait for other work."""
-_task_failures = WeakKeyDictionary[Cluster, list[tuple[str, BaseException]]]()
-"""For each test's worker, the titles and errors of the tasks' failed attempts. The node lists none of those."""
 
 
 class _Work(NamedTuple):
@@ -46,13 +45,9 @@ def wait_for_due_work(client: Cluster, *, with_activities: bool) -> None:
         else:
             quiet_reads = 0
             time.sleep(_POLL_INTERVAL)
-    if with_activities and (failures := _task_failures.pop(client, None)):
+    if with_activities and (failures := task_failures.pop(client, None)):
         title, error = failures[0]
         raise HedgerowError("handler_failed", f"{title} has failed: {message_of(error)}") from error
-
-
-def note_task_failure(client: Cluster, title: str, error: BaseException) -> None:
-    _task_failures.setdefault(client, []).append((title, error))
 
 
 def inbox_rows() -> list[tuple[str, str, str | None]]:

@@ -1,10 +1,14 @@
-"""The failed attempts of one test without a node."""
+"""The failed attempts of one test."""
 
 from collections.abc import Generator
 from contextlib import contextmanager
 from typing import NamedTuple
+from weakref import WeakKeyDictionary
 
 from .._errors import HedgerowError, message_of
+
+task_failures = WeakKeyDictionary[object, list[tuple[str, BaseException]]]()
+"""By the client of a test with a node, the titles and errors of the tasks' failed attempts, which no node lists."""
 
 
 class _Expectation(NamedTuple):

@@ -26,8 +26,8 @@ from ..._rejected import rejection_of
 from ..._runtime.clock import now
 from ..._worker_name import worker_name
 from .._client import _offline, _real_client
-from .._due_work import note_task_failure
 from .._request import as_request
+from .._test_failures import task_failures
 from .._test_runs import is_testing
 from ._record import MAX_VALUE_BYTES, PREFIX, End, Record, Start, current_time, dump_value, error_of, stored_size
 from ._task import AnyTask, check_arguments, find_task, pause_after, timeout_of
@@ -71,7 +71,7 @@ def _fail_test(title: str, error: BaseException) -> None:
     if offline := _offline():
         offline.offline_cluster().note_failure(title, error)
     else:
-        note_task_failure(_real_client(), title, error)
+        task_failures.setdefault(_real_client(), []).append((title, error))
 
 
 class _Attempt:

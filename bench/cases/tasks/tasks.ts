@@ -21,6 +21,7 @@ const PEERS: readonly System[] = [
 const SYSTEMS: readonly System[] = [{ name: OURS, id: "hedgerow", concurrency: 32 }, ...PEERS];
 
 const BACKLOG = 1_000;
+const SMALL_BACKLOG = 400;
 /** Only the node compiles its code while it runs, so it needs the longer warm-up. */
 const WARM_UP_TASKS = { ours: 5_000, peer: 200 };
 const SLOW_SECONDS = 0.1;
@@ -65,8 +66,8 @@ function contendersOf(
 
 /** `growth` is the time of the large backlog, divided by that of a tenth of it. */
 async function measureGrowth(load: TaskLoad): Promise<Sample> {
-  const small = await load.measureBacklog(BACKLOG / 2);
-  const large = await load.measureBacklog(BACKLOG * 5);
+  const small = await load.measureBacklog(SMALL_BACKLOG);
+  const large = await load.measureBacklog(10 * SMALL_BACKLOG);
   return { ...large, growth: (10 * Number(small.perSecond)) / Number(large.perSecond) };
 }
 

@@ -52,7 +52,8 @@ def serve_enqueues(system: System) -> None:
 
 def main(name: str, port: str, command: str) -> None:
     database = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "PORT": port, "CONN_MAX_AGE": None}
-    settings.configure(DATABASES={"default": {**database, "NAME": "postgres", "USER": "postgres"}}, **SETTINGS[name])
+    databases = {"default": {**database, "NAME": "postgres", "USER": "postgres"}}
+    settings.configure(DATABASES=databases, LOGGING_CONFIG=None, **SETTINGS[name])  # no system logs its tasks
     django.setup()
     system = cast(System, import_module(f"on_{name}"))
     if command == "migrate":

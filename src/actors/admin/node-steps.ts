@@ -21,7 +21,7 @@ import type { TurnStage } from "../../owners/key-turn.ts";
 import type { Owners } from "../../owners/owners.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { HandlerCalls, OpenHandlerCall } from "../steps/handler-calls.ts";
-import { hasFreeThread, threadLimitOf } from "../steps/handler-threads.ts";
+import { hasFreeThread, sharesThreads, threadLimitOf } from "../steps/handler-threads.ts";
 import { type StepCause, stepKindOf, stepNameOf } from "../../portable/actors/step-names.ts";
 
 /** Maximum handlers in one node's report. */
@@ -61,6 +61,8 @@ interface Handler {
   readonly cause: StepCause;
   readonly since: number;
   readonly isAbandoned: boolean;
+  /** Whether it runs outside its process's capacity. */
+  readonly hasOwnThread?: boolean;
 }
 
 /** A process in which this node runs handlers. */
@@ -182,10 +184,11 @@ export class NodeSteps {
 
   /** Returns null if the process has a free thread, or runs no selected step. */
   #fullWorkerOf(
-    { name, capacity, handlers }: HandlerProcess,
+    { name, capacity, handlers: all }: HandlerProcess,
     isSelected: (key: string) => boolean,
     now: number,
   ): FullWorker | null {
+    const handlers = all.filter(({ hasOwnThread }) => !hasOwnThread);
     const last = handlers[capacity - 1];
     const handler = last && handlers.find(({ key }) => isSelected(key));
     if (last === undefined || handler === undefined) return null;
@@ -221,14 +224,17 @@ function selectorOf({ prefixes, keys }: StepSelection): (key: string) => boolean
 }
 
 function attachedProcessOf({ process, outbox, stateHandlers }: Attachment): HandlerProcess {
+  const capacity = threadLimitOf(stateHandlers);
   const handlers = outbox.openDeliveries().flatMap(({ message, since }): Handler[] => {
     const { key = "", id: messageId = "", data, step } = message.fields;
     if (step === undefined) return [];
     const { prefix = "", isAlarm, isQueued, alarmName, activityEnd: endedActivity } = step;
     const cause = { data: isAlarm === true ? null : data, isQueued, alarmName, endedActivity };
-    return [{ key, prefix, messageId, cause, since, isAbandoned: message.signal.aborted }];
+    const isAbandoned = message.signal.aborted;
+    const hasOwnThread = capacity < Infinity && !sharesThreads(stateHandlers, prefix);
+    return [{ key, prefix, messageId, cause, since, isAbandoned, hasOwnThread }];
   });
-  return { name: process, capacity: threadLimitOf(stateHandlers), handlers: handlers.toArray() };
+  return { name: process, capacity, handlers: handlers.toArray() };
 }
 
 interface PlacedHandler {
@@ -245,7 +251,8 @@ function withThreads({ name, capacity, handlers }: HandlerProcess): PlacedHandle
   const keys = new Set<string>();
   const threadsByKind = new Map<string, number>();
   return handlers.map((handler) => {
-    const { key, prefix, cause, isAbandoned } = handler;
+    const { key, prefix, cause, isAbandoned, hasOwnThread } = handler;
+    if (hasOwnThread) return { worker: name, handler, hasThread: true };
     // Clients count the end of an activity as a queued call.
     const kind = `${stepKindOf({ ...cause, endedActivity: undefined })} ${prefix}`;
     const threads = threadsByKind.get(kind) ?? 0;

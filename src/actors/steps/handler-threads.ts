@@ -4,7 +4,12 @@ import type { ProcessStateHandlers } from "../../attach/state-handlers.ts";
 /** Share of the threads that each kind of step of a prefix may use even while all are taken. */
 const RESERVED_SHARE = 1 / 4;
 
-/** The process's limit of threads, which all its prefixes share; Infinity if it has none. */
+/** Whether the process's limit of threads applies to the prefix. It does not to Django's tasks. */
+export function sharesThreads(handlers: ProcessStateHandlers, prefix: string): boolean {
+  return handlers.maxThreads(prefix) !== undefined;
+}
+
+/** The limit of threads that the process's prefixes share; Infinity if it has none. */
 export function threadLimitOf(handlers: ProcessStateHandlers): number {
   return Math.min(...handlers.prefixes.map((each) => handlers.maxThreads(each) ?? Infinity));
 }

@@ -3,7 +3,7 @@ import { NamedCounts } from "../../concurrency/named-counts.ts";
 import { SERVICE_BOUNDS } from "../../messaging/service-bounds.ts";
 import { MAX_CONCURRENT_ALARMS } from "../../portable/actors/checked-key-state.ts";
 import { nameShareOf } from "../alarms/attempts/attempt-names.ts";
-import { hasFreeThread, threadLimitOf } from "../steps/handler-threads.ts";
+import { hasFreeThread, sharesThreads, threadLimitOf } from "../steps/handler-threads.ts";
 import type { StepKind } from "../../portable/actors/step-names.ts";
 import type { StepCall } from "./step-call.ts";
 
@@ -34,7 +34,7 @@ export function kindOf({ step: { prefix, isAlarm, isQueued } }: SlotRequest): st
 
 /** Counts the steps that run in one worker, for all owners together. A step with a slot begins there at once. */
 export class WorkerSlots {
-  /** The worker's limit of threads, which all its prefixes share; Infinity if it has none. */
+  /** The limit of threads that the worker's prefixes share; Infinity if it has none. */
   readonly threads: number;
   /** The handlers that still run for the worker's earlier attachments, as after its home's stop. */
   #earlierByKind: Readonly<Record<string, number>> = {};
@@ -47,6 +47,8 @@ export class WorkerSlots {
   readonly #spares = new Set<string>();
   #steps = 0;
   #attempts = 0;
+  /** The attempts to which the limit of threads applies. */
+  #threadAttempts = 0;
 
   constructor(private readonly handlers: ProcessStateHandlers) {
     this.threads = threadLimitOf(handlers);
@@ -91,6 +93,7 @@ export class WorkerSlots {
       this.#countThread(request, change);
       if (request.asAttempt === undefined) return;
       this.#attempts += change;
+      if (this.#sharesThreads(request)) this.#threadAttempts += change;
       this.#byPrefix.add(request.step.prefix, change);
       this.#byName.add(nameOf(request), change);
     };
@@ -124,17 +127,24 @@ export class WorkerSlots {
     if (held > 0 && this.#attempts >= MAX_ATTEMPTS) return "attempts";
     if (asAttempt.name === undefined) return null;
     const own = this.#byName.of(nameOf(request));
-    const shared = Math.min(this.threads, MAX_ATTEMPTS) - this.#attempts;
+    const threads = this.#sharesThreads(request) ? this.threads - this.#threadAttempts : Infinity;
+    const shared = Math.min(threads, MAX_ATTEMPTS - this.#attempts);
     return own < nameShareOf(own + Math.min(free, shared)) ? null : "name";
   }
 
+  #sharesThreads({ step }: SlotRequest): boolean {
+    return sharesThreads(this.handlers, step.prefix);
+  }
+
   #hasThread(request: SlotRequest): boolean {
+    if (!this.#sharesThreads(request)) return true;
     const kind = kindOf(request);
     const ofItsKind = this.#byKind.of(kind) + (this.#earlierByKind[kind] ?? 0);
     return hasFreeThread(this.threads, this.#steps + this.#earlier, ofItsKind);
   }
 
   #countThread(request: SlotRequest, change: number): void {
+    if (!this.#sharesThreads(request)) return;
     this.#steps += change;
     this.#byKind.add(kindOf(request), change);
   }

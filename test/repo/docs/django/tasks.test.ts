@@ -42,6 +42,29 @@ shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it
   expect(await stop(worker)).toBe(0);
 });
 
+const HANGING_ACTOR = `
+import threading
+@hedgerow.actor("hanging/")
+@dataclass
+class Hanging:
+    @hedgerow.method
+    def hang(self, step: hedgerow.Step) -> None:
+        print("the method hangs", flush=True)
+        threading.Event().wait()
+`;
+
+shopTest("a task runs while an actor's method holds the worker's only thread", async (shop) => {
+  await shop.append("shop/actors.py", HANGING_ACTOR);
+  await shop.append("mysite/settings.py", 'HEDGEROW = {"THREADS": 1}\n');
+  await shop.startNode(undefined, "tasks/,holds/,hanging/");
+  const worker = await startTaskWorker(shop);
+  await shop.shell(`from hedgerow.django import queue_call; from shop.actors import Hanging
+queue_call(Hanging, 1, Hanging.hang)`);
+  await untilPrinted(worker, "the method hangs");
+  await shop.shell(`from shop.tasks import echo; from shop.waits import status_of, until
+result = echo.enqueue(); until(lambda: status_of(result) == "SUCCESSFUL")`);
+});
+
 shopTest("on SQLite the system check warns, and `enqueue` names the fix", async (shop) => {
   await shop.edit("mysite/settings.py", "backends.postgresql", "backends.sqlite3");
   const source = `from django.core.management import call_command; call_command("check")

@@ -66,3 +66,18 @@ test("the handlers of earlier attachments take their own kinds' reserves, and no
   const steps = [message("a/"), message("b/"), alarm("a/", "charge")];
   expect(steps.map(slotsWith(8, { "alarm a/": 7, "call b/": 1 }))).toEqual([2, 1, 0]);
 });
+
+test("a prefix without a limit of threads neither waits for those of other prefixes, nor takes any", () => {
+  const declared = [{ prefix: "a/", maxThreads: 8 }, { prefix: "tasks/" }];
+  const handlers = declared.map((each) => create(StateHandlerSchema, each));
+  const fill = (...prefixes: string[]) => {
+    const slots = new WorkerSlots(new ProcessStateHandlers(handlers));
+    return prefixes.map((prefix) => {
+      let taken = 0;
+      for (const step = alarm(prefix, "x"); slots.hasFree(step); taken++) slots.take(step);
+      return taken;
+    });
+  };
+  expect(fill("a/", "tasks/")).toEqual([6, 172]);
+  expect(fill("tasks/", "a/")).toEqual([172, 6]);
+});

@@ -9,7 +9,7 @@ from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .attachment import Attachment
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT
-from .handler_call import Handler, HandlerCall, kind_of_step
+from .handler_call import Handler, HandlerCall
 from .result_sender import Refusal
 from .runners import HandlerRunner
 from .step_handlers import missing_step_handler
@@ -77,7 +77,8 @@ class Dispatcher:
     def count_earlier(self, attachment: Attachment) -> dict[str, int]:
         """Counts by kind the steps that still run for other attachments, of which this one's node knows nothing."""
         earlier = (call for call in self._calls.values() if call.has_started and call.attachment is not attachment)
-        return dict(Counter(kind_of_step(step) for call in earlier if (step := call.delivery.step) is not None))
+        kinds = (call.kind for call in earlier if call.delivery.step is not None)
+        return dict(Counter(kind.name for kind in kinds if not kind.has_own_thread))
 
     def start_announced(self) -> None:
         """Called when the observers have learned of new grants."""

@@ -46,7 +46,8 @@ class Handler:
     function: Callable[[Any, Any], object]
     is_pure: bool = field(default=False, kw_only=True)
     is_async: bool = field(default=False, kw_only=True)
-    """Only a handler of steps sets these two."""
+    has_own_threads: bool = field(default=False, kw_only=True)
+    """Only a handler of steps sets these three."""
 
     def message_handler_name(self, data: bytes) -> str:
         """How errors name the function that gets this message of a state."""
@@ -65,10 +66,15 @@ def check_not_pure(what: str) -> None:
         raise impure_use_error(what)
 
 
-def kind_of_step(step: pb.StepInput) -> str:
+def _kind_of_step(step: pb.StepInput) -> str:
     """Each kind has a reserve of threads. Renewals report the kinds under these names."""
     kind = "alarm" if step.is_alarm else "queued_call" if step.is_queued else "call"
     return f"{kind} {step.prefix}"
+
+
+def _reports_failure(step: pb.StepInput) -> bool:
+    outcome = step.activity_end and step.activity_end.outcome
+    return outcome is not None and outcome.field == "failure"
 
 
 class HandlerCall:
@@ -125,7 +131,8 @@ class HandlerCall:
     def kind(self) -> HandlerKind:
         if (step := self.delivery.step) is None:
             return HandlerKind(self._handler.name, is_attempt=False, has_own_thread=self.delivery.stream is not None)
-        return HandlerKind(kind_of_step(step), self._is_attempt)
+        has_own_thread = self._handler.has_own_threads and not _reports_failure(step)
+        return HandlerKind(_kind_of_step(step), self._is_attempt, has_own_thread)
 
     @property
     def max_wait(self) -> float:

@@ -27,7 +27,7 @@ class HandlerKind(NamedTuple):
     is_attempt: bool
     """Whether it handles alarms, queued calls or activities."""
     has_own_thread: bool = False
-    """True for streams and activities, to which the limit of threads does not apply."""
+    """True for streams, activities and the steps of Django's tasks, to which the limit of threads does not apply."""
 
 
 class NoThreadError(Exception):

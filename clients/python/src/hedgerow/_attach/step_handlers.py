@@ -78,7 +78,7 @@ def _declared_actors(actors: Iterable[type] | None) -> Iterator[_Declared]:
 def with_thread_limit(handler: StepHandler, threads: int) -> StepHandler:
     """Tells the node how many threads there are. It then keeps back the queued calls that would get none."""
     declaration = copy.copy(handler.declaration)
-    declaration.max_threads = 0 if has_greenlets() else min(threads, _MAX_UINT32)
+    declaration.max_threads = 0 if has_greenlets() or handler.has_own_threads else min(threads, _MAX_UINT32)
     return replace(handler, declaration=declaration)
 
 
@@ -119,6 +119,7 @@ def _step_handler_of(declared: _Declared, is_async: bool) -> StepHandler:
         activities,
         is_pure=key_state._is_pure,
         is_async=is_async,
+        has_own_threads=key_state._has_own_threads,
     )
 
 

@@ -46,9 +46,10 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
         activities[queue] = run
         members |= {f"run {name}": run, f"done {name}": done, f"failed {name}": failed}
     kind: type = actor(PREFIX)(type("Task", (TaskActor,), members))
+    key_state = declaration_of(kind).key_state
+    key_state._has_own_threads = True
     for queue in limits:
-        declared = declaration_of(kind).key_state._activities[_activity_name_of(queue)]
-        declared.is_offered = only is None or queue.name in only
+        key_state._activities[_activity_name_of(queue)].is_offered = only is None or queue.name in only
     return {PREFIX: kind}
 
 

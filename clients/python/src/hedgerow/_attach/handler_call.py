@@ -73,8 +73,8 @@ def _kind_of_step(step: pb.StepInput) -> str:
 
 
 def _reports_failure(step: pb.StepInput) -> bool:
-    outcome = step.activity_end and step.activity_end.outcome
-    return outcome is not None and outcome.field == "failure"
+    end = step.activity_end
+    return end is not None and end.outcome is not None and end.outcome.field == "failure"
 
 
 class HandlerCall:

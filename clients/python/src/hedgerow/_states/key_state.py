@@ -111,7 +111,7 @@ class KeyState[State, Event: threading.Event | asyncio.Event = threading.Event]:
         check_type(bool, pure=pure)
         self._is_pure = pure
         self._has_own_threads = False
-        """Whether the limit of threads applies only to the steps of `failed`, since no other runs the program's code."""
+        """Whether the limit of threads applies only to `failed`, since no other step runs the program's code."""
         self._is_async = is_async(on_message)
         self._alarms = alarms_by_name(alarms)
         for name, handler in [("on_alarm", on_alarm), *self._alarms.items()]:

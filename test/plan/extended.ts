@@ -198,8 +198,9 @@ const GATE: Readonly<Record<string, Part>> = {
         "simulation",
         "slow/burst",
         "slow/{cluster,attach,cuts,erasure,feeds,ledgers,moves,postgres,schedules,states,topics,troubled-alarms}",
-        "slow/{activities,activity-controls,worker-cuts,workers}",
+        "slow/{activities,activity-controls,chains,worker-cuts,workers}",
         "late-requests",
+        "scenarios/spill-stops",
         "pool",
       ),
       ...inFolder(

@@ -35,7 +35,8 @@ test("CI runs each test file once, except those that only the extended suite has
 
 test("a file with a long form is in a part that runs it", async () => {
   const hasLongForm = (source: Source) =>
-    importsOf(source).some((path) => path.endsWith("/kit/long.ts"));
+    importsOf(source).some((path) => path.endsWith("/kit/long.ts")) ||
+    /^\s*testSeeds\(/m.test(source.text);
   expect(
     await missingFrom(
       extendedParts.filter(({ isLong }) => isLong),

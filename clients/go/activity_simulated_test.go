@@ -243,7 +243,7 @@ func TestOutcomeIsRetriedAndItsLockRenewedUntilANodeHasStoredIt(t *testing.T) {
 	})
 }
 
-func TestResultThatAProxyRefusesBecomesAFailure(t *testing.T) {
+func TestResultThatAProxyRefusesEndsItsActivity(t *testing.T) {
 	echo := func(_ context.Context, _ hedgerow.ActivityAttempt, input string) (string, error) { return input, nil }
 	simulateChores(t, echo, hedgerow.ActivityPolicy{}, func(t *testing.T, d *scriptedDispatcher) {
 		d.set("FinishActivities", func(ctx context.Context, body []byte) (*http.Response, error) {

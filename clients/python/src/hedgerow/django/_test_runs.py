@@ -74,6 +74,8 @@ def _wrap(kind: type, name: str, context: Callable[[Any], Any]) -> None:
 
 def _begin_run(run: object) -> None:
     if not _runs:
+        if is_testing():
+            _runs.append("parent")  # a worker of `--parallel` imports tests between its suites
         os.environ[_TEST_PROCESS] = str(os.getpid())
     _runs.append(run)
 

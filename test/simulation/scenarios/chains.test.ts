@@ -417,6 +417,27 @@ test("a follower whose chain waits for a worker is told that it has not started,
   expect(story.endsOf(calls)).toEqual([1, "timeout", 2]);
 });
 
+test("a refused call of a crashed chain is retried alone, also if its record cannot be read", () => {
+  const story = new ChainStory("workers");
+  story.addProcess(story.sender);
+  const { messages } = story.owner.core.owners;
+  using _reads = spyOn(messages, "readRecordedReply").mockRejectedValue(
+    new HedgerowError("unavailable", "no database"),
+  );
+  const calls = story.begin("add kill", withId("a"));
+  using arrivals = spyOn(messages, "serveDeliver");
+  story.until("the chain's worker dies", 10_000, () => story.kills > 0);
+  using _turnEnds = spyOn(OverloadGuard.prototype, "onTurnEnd").mockImplementation(function (
+    this: OverloadGuard,
+  ) {
+    // biome-ignore lint/complexity/useLiteralKeys: the field is private
+    for (const waiter of this["waiters"].values())
+      waiter.fail(new HedgerowError("overloaded", "the key is full"));
+  });
+  expect(story.endsOf(calls)).toEqual(["handler_failed", 1]);
+  expect(arrivals.mock.calls.map(([{ wasInCrash }]) => wasInCrash)).toEqual([true]);
+});
+
 test("a retry of a follower that runs is not refused, and gets its result", () => {
   const story = new ChainStory("the library");
   const calls = story.begin("add", withId("a", "add sleep:500"));

@@ -1,4 +1,5 @@
 import { HedgerowError } from "../errors.ts";
+import { CALLER_MARGIN_MS } from "../runtime/operation.ts";
 
 /** Number of the latest periods that count, and the minimum for an estimate. */
 const PERIODS = { kept: 16, min: 4 } as const;
@@ -77,6 +78,6 @@ export function longQueueError(
   const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
   const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
   // The delay keeps nodes and clients from retries, which would only wait again.
-  const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
+  const extras = { retryDelayMs: Math.ceil(timeoutMs) + CALLER_MARGIN_MS, facts: { why } };
   return new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
 }

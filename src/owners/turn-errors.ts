@@ -7,12 +7,10 @@ import {
   stepKindOf,
   stepNameOf,
 } from "../portable/actors/step-names.ts";
+import { CALLER_MARGIN_MS } from "../runtime/operation.ts";
 import { printedCommand } from "../runtime/printed-command.ts";
 import type { Caller } from "./callers.ts";
 import { storeUnavailableError } from "./store-errors.ts";
-
-/** Milliseconds by which a caller's timeout may exceed the owner's, since each hop keeps a margin for its response. */
-export const CALLER_MARGIN_MS = 1_000;
 
 /** The work that has a key's turn. */
 export interface BusyHandler {

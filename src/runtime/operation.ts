@@ -2,6 +2,9 @@ import { deadlineError, HedgerowError } from "../errors.ts";
 import { onAbort } from "./abort.ts";
 import { backoffMs, type CallOptions, type Clock, type Runtime, type Timer } from "./runtime.ts";
 
+/** Milliseconds by which a caller's timeout may exceed the owner's, since each hop keeps a margin for its response. */
+export const CALLER_MARGIN_MS = 1_000;
+
 /**
  * One call that waits. It combines the call's deadline, the caller's signal and the node's shutdown. Timer and
  * listeners are only created when the signal is first read, since most calls end without it. Use it with `using`:

@@ -3934,6 +3934,8 @@ function itemsOfPages(caller, readPage, itemsOf) {
 }
 
 // src/runtime/operation.ts
+var CALLER_MARGIN_MS = 1000;
+
 class Operation {
   clock;
   what;
@@ -7970,7 +7972,7 @@ function checkExpectedEnd(key, ahead, expectedMs, timeoutMs) {
 function longQueueError(key, ahead, expectedMs, timeoutMs) {
   const problem = `${ahead} calls of ${JSON.stringify(key)} are ahead, which need about ${Math.round(expectedMs)} ms`;
   const why = `${problem}: send fewer, spread them over more keys, make the method faster, or declare the actor pure`;
-  const extras = { retryDelayMs: Math.ceil(Math.max(1, timeoutMs)), facts: { why } };
+  const extras = { retryDelayMs: Math.ceil(timeoutMs) + CALLER_MARGIN_MS, facts: { why } };
   return new HedgerowError("overloaded", `sendToOwner: not started, ${why}`, extras);
 }
 

@@ -79,6 +79,16 @@ test.each([2, 10])(
   },
 );
 
+test("a refused call is not sent to its owner again", () => {
+  const story = slowStory(300);
+  for (let i = 0; i < 100; i++) void story.start("move", { timeoutMs: 60_000 });
+  story.pass(2_000);
+  using arrivals = spyOn(story.owner.core.owners.messages, "serveDeliver");
+  const ends = Array.from({ length: 10 }, (_, i) => sendWithId(story, TIMEOUT_MS, `id ${i}`));
+  expect(story.value(Promise.all(ends))).toEqual(Array(10).fill("overloaded"));
+  expect(arrivals).toHaveBeenCalledTimes(10);
+});
+
 test("calls that came before the key's pace was known waste no turn at the end of their timeouts", () => {
   const story = slowStory(300);
   const calls = [];

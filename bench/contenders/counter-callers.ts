@@ -57,7 +57,7 @@ async function runClosedLoop(round: CounterRound): Promise<Sample> {
 async function runOpenLoop(round: CounterRound, perSecond: number): Promise<Sample> {
   const { actor = "pure", method = "add", name, seconds } = round;
   const cluster = nextCluster();
-  const busy = cluster.actor(COUNTERS[actor], name).with({ timeoutMs: OFFERED_TIMEOUT_MS });
+  const busy = cluster.actor(COUNTERS[actor], name);
   const other = cluster.actor(COUNTERS[actor], `${name}other`);
   const startedAt = performance.now();
   const elapsedSeconds = (): number => (performance.now() - startedAt) / 1e3;
@@ -73,7 +73,8 @@ async function runOpenLoop(round: CounterRound, perSecond: number): Promise<Samp
   const ends = { served: 0, refused: 0, timedOut: 0 };
   const offer = async (): Promise<void> => {
     try {
-      await busy[method]();
+      const id = round.hasIds ? { id: randomUUID() } : {};
+      await busy.with({ ...id, timeoutMs: OFFERED_TIMEOUT_MS })[method]();
       if (elapsedSeconds() < seconds) ends.served++;
     } catch (error) {
       if (HedgerowError.is(error, "overloaded")) ends.refused++;

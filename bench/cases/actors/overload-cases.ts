@@ -5,6 +5,11 @@ import { atLeast, atMost } from "../../harness/targets.ts";
 import { type CounterSystem, contendersOf, type Measure } from "./counter-cases.ts";
 
 const BUSY = { actor: "plain", method: "addSlowly", keys: 1, callers: 8 } as const;
+const OFFERS = [
+  { times: 2, hasIds: false },
+  { times: 10, hasIds: false },
+  { times: 10, hasIds: true },
+] as const;
 /** Three timeouts of an offered call. */
 const MIN_OFFER_SECONDS = 3;
 const METRICS: readonly Metric[] = [
@@ -16,9 +21,9 @@ const METRICS: readonly Metric[] = [
   { key: "slowdown", title: "of idle", digits: 2 },
 ];
 
-function offering(times: number): Measure {
+function offering(times: number, hasIds: boolean): Measure {
   return async ({ callers }, name, seconds) => {
-    const round = { ...BUSY, name, seconds: seconds / 2 };
+    const round = { ...BUSY, hasIds, name, seconds: seconds / 2 };
     const capacity = (await callers.run(round)).perSecond as number;
     const idle = await callers.run({ ...round, offeredPerSecond: 0 });
     const offered = await callers.run({
@@ -33,10 +38,10 @@ function offering(times: number): Measure {
 }
 
 export function overloadCases(ours: CounterSystem, released: CounterSystem): Case[] {
-  return [2, 10].map((times) => ({
-    title: `overload: ${times} times the capacity`,
+  return OFFERS.map(({ times, hasIds }) => ({
+    title: `overload: ${times} times the capacity${hasIds ? ", with ids" : ""}`,
     metrics: METRICS,
-    contenders: contendersOf([ours, released], offering(times)),
+    contenders: contendersOf([ours, released], offering(times, hasIds)),
     targets: [atLeast(ours.name, 0.9, "servedShare"), atMost(ours.name, 2, "slowdown")],
   }));
 }

@@ -120,6 +120,24 @@ print("stored:", len(cluster.inspect_actor("holds/1", timeout=60).queued_calls))
   expect(await shop.shell([setUp, endedRun, QUEUE_HOLD, count].join("\n"))).toContain("stored: 1");
 });
 
+shopTest("a call is stored while another request's thread runs unit tests", async (shop) => {
+  await shop.migrate(5);
+  await shop.startNode();
+  const begin = `import threading, unittest
+from hedgerow.django import cluster, queue_call
+from shop.actors import Hold
+turn = threading.Barrier(2)
+def check_itself():
+    queue_call(Hold, 2, Hold.start)
+    turn.wait()
+    turn.wait()
+threading.Thread(target=unittest.FunctionTestCase(check_itself).run, daemon=True).start()
+turn.wait(60)`;
+  const count = `turn.wait(60)
+print("stored:", [len(cluster.inspect_actor(f"holds/{id}", timeout=60).queued_calls) for id in (1, 2)])`;
+  expect(await shop.shell([begin, QUEUE_HOLD, count].join("\n"))).toContain("stored: [1, 0]");
+});
+
 shopTest("the check of the fields passes, until a field is renamed", async (shop) => {
   const command = "python manage.py hedgerow fields";
   await shop.run(command);

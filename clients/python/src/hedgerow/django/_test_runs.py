@@ -6,9 +6,11 @@ Django has no signal for the start of a test run or of a test, so the app wraps 
 import multiprocessing
 import os
 import sys
+import threading
 import unittest
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cache, wraps
 from typing import Any
 
@@ -23,10 +25,12 @@ Its children of `multiprocessing` are part of the run: the workers of `--paralle
 
 _runs: list[object] = []
 """The runners, suites and tests in progress."""
+_is_in_side_test = ContextVar("hedgerow_is_in_side_test", default=False)
+"""True within a test outside the main thread. A request may run one, and the other requests' calls must be stored."""
 
 
 def is_testing() -> bool:
-    if _runs:
+    if _runs or _is_in_side_test.get():
         return True
     parent = multiprocessing.parent_process()
     return parent is not None and os.environ.get(_TEST_PROCESS) == str(parent.pid)
@@ -100,6 +104,10 @@ def _stopping_runner(runner: object) -> Generator[None]:
 
 @contextmanager
 def _running(suite: object) -> Generator[None]:
+    if threading.current_thread() is not threading.main_thread():
+        with _is_in_side_test.set(True):
+            yield
+        return
     _begin_run(suite)
     try:
         yield

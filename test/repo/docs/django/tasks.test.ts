@@ -22,7 +22,7 @@ print("after the mail:", *map(status_of, results))
 until(lambda: all(status_of(each) == "SUCCESSFUL" for each in results))`;
 
 shopTest("tasks follow Django's contract, with a node and without one", async (shop) => {
-  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 11 tests");
+  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 13 tests");
 });
 
 shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it", async (shop) => {

@@ -11,16 +11,21 @@ from unittest import mock
 
 from asgiref.sync import async_to_sync
 from django.core import checks
-from django.core.exceptions import ImproperlyConfigured
+from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.db import transaction
 from django.tasks import default_task_backend, signals, task
 from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist, TaskResultMismatch
 from django.test import TestCase, override_settings
 from django.utils import timezone
+from protobuf.wkt import Timestamp
 
 import hedgerow
+from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
 from hedgerow.django import cluster
 from hedgerow.django.tasks import Backend
+from hedgerow.django.tasks._lookup import _with_activity
+from hedgerow.django.tasks._record import Call, Record
+from hedgerow.django.tasks._task import find_task
 from hedgerow.django.testing import NodeTestCase, expect_failures, pass_time, queued_calls, run_tasks
 
 from . import tasks
@@ -113,6 +118,15 @@ class Rules:
         second = self.finish(tasks.enqueue_another.enqueue()).return_value
         self.assertEqual(tasks.echo.get_result(second).return_value, [["second"], {}])
 
+    def rule_a_blocking_call_in_an_event_loop_is_refused(self):
+        result = self.finish(tasks.echo.enqueue())
+
+        async def view():
+            self.assertRaisesMessage(SynchronousOnlyOperation, "aget_result", result.refresh)
+            self.assertRaisesMessage(SynchronousOnlyOperation, "aenqueue", tasks.echo.enqueue)
+
+        async_to_sync(view)()
+
     def rule_an_error_fails_the_task_at_once_and_reaches_the_signal_and_the_log(self):
         with recording_signals() as sent, self.assertLogs("django.tasks", "ERROR") as log:
             result = self.finish(tasks.fail.enqueue(), ValueError)
@@ -198,6 +212,17 @@ class WithoutNode(Rules, TestCase):
         self.assertRaisesMessage(InvalidTask, "retries is -1", task(retries=-1), unregistered)
         self.assertRaisesMessage(InvalidTask, "timeout is 90000", task(timeout=90_000), unregistered)
         self.assertEqual(queued_calls(), [])
+
+    def test_a_stored_path_starts_no_program(self):
+        with mock.patch.object(sys.modules["unittest.main"], "main") as program:
+            self.assertRaises(InvalidTask, find_task, "unittest.__main__.main")
+        program.assert_not_called()
+
+    def test_a_task_that_has_returned_does_not_fail_with_the_step_that_stores_its_result(self):
+        for outcome, status in [("", "FAILED"), ("result", "RUNNING")]:
+            stopped = pb.ActivityStatus(phase="failed", attempts=1, start_time=Timestamp(), outcome=outcome)
+            record = Record(Call("shop.tasks.echo", "default", "default", "[[],{}]", timezone.now()))
+            self.assertEqual(_with_activity(record, stopped).status, status)
 
     def test_an_unexpected_failure_fails_the_test(self):
         tasks.fail.enqueue()

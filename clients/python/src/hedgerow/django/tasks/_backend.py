@@ -14,6 +14,7 @@ from django.tasks import TaskResult
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued
+from django.utils.asyncio import async_unsafe
 
 from .._client import _offline, queue_call_using
 from .._settings import read_settings
@@ -46,6 +47,7 @@ class Backend(BaseTaskBackend):
         if isinstance(task, Task):
             check_options(task)
 
+    @async_unsafe("enqueue would block the event loop: await aenqueue")
     def enqueue(self, task: AnyTask, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult[Any, Any]:
         """Needs no node. Raises TypeError or ValueError for arguments that no worker could pass to the task."""
         self.validate_task(task)
@@ -65,6 +67,7 @@ class Backend(BaseTaskBackend):
         task_enqueued.send(type(self), task_result=result)
         return result
 
+    @async_unsafe("reading a task's result would block the event loop: await aget_result or arefresh")
     def get_result(self, result_id: str) -> AnyResult:
         """Asks the nodes, and so may raise `HedgerowError`. Raises `InvalidTask` if this process lacks the task."""
         id = str(result_id)

@@ -66,8 +66,10 @@ def _with_activity(record: Record, activity: pb.ActivityStatus) -> Record:
     is_running = activity.phase == "running"
     time = time_of(activity.time if is_running and activity.time else activity.start_time)
     record.add_start(Start(time, activity.worker, activity.attempts))
+    if is_running or activity.outcome:  # only the step that stores the outcome can say how the task has ended
+        return record
     if activity.time is None:  # it has stopped after crashes, and waits for an operator
         record.add_end(End(time, error=error_of(RuntimeError, f"RuntimeError: {activity.error}\n")))
-    elif activity.phase == "retrying":
+    else:
         record.status = "READY"
     return record

@@ -69,10 +69,10 @@ def pause_after(task: AnyTask, failures: int) -> float | None:
 def find_task(path: str) -> AnyTask:
     """Raises `InvalidTask` unless the path leads to a task, whatever its module raises."""
     try:
-        found = import_string(path)
+        found = None if "__main__" in path.split(".") else import_string(path)  # that import would run a program
     except Exception as error:
         raise InvalidTask(f"cannot import the task {path}, since {error!r}: define it with @task") from error
-    if not isinstance(found, tasks.Task) or path.startswith("__main__."):
+    if not isinstance(found, tasks.Task):
         raise InvalidTask(f"{path} is no task that a worker can import: put @task above its def, in a module of an app")
     return found
 

@@ -18,6 +18,8 @@ from ._backend import Backend
 from ._record import PREFIX, Record
 
 _PLAIN_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,63}")
+_MAX_STEPS = 64
+"""Maximum steps that run at once. More save no commits, and their threads keep the GIL from the renewals."""
 
 
 def task_actors(only: Collection[str] | None) -> dict[str, type]:
@@ -45,7 +47,7 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
         run, done, failed = _declare_activity(name, limit)
         activities[queue] = run
         members |= {f"run {name}": run, f"done {name}": done, f"failed {name}": failed}
-    kind: type = actor(PREFIX)(type("Task", (TaskActor,), members))
+    kind: type = actor(PREFIX, max_concurrent_alarms=_MAX_STEPS)(type("Task", (TaskActor,), members))
     key_state = declaration_of(kind).key_state
     key_state._has_own_threads = True
     for queue in limits:

@@ -1,4 +1,7 @@
-"""Copies this Python, the client and its dependencies into the root file system that the argument names."""
+"""Copies this Python, the client and its dependencies into the root file system that the first argument names.
+
+With the second argument `pip`, it copies pip in place of the client, as in the image python:slim.
+"""
 
 import compileall
 import re
@@ -16,6 +19,8 @@ import hedgerow
 rootfs = Path(sys.argv[1])
 modules = rootfs / f"usr/lib/python{sysconfig.get_python_version()}"
 UNUSED = shutil.ignore_patterns("site-packages", "test", "config-*", "*.opt-?.pyc", "idlelib", "lib2to3", "*tkinter*")
+WHEEL_LIBRARIES = ("libdl.so.2", "librt.so.1", "libresolv.so.2", "libgcc_s.so.1", "libstdc++.so.6", "libz.so.1")
+"""Libraries that a wheel may expect of the system."""
 
 
 def copy(source: str, target: Path) -> None:
@@ -41,9 +46,21 @@ def copy_shared_libraries() -> None:
         copy(path, rootfs / "usr/lib" / name)
 
 
+def copy_pip() -> None:
+    shutil.copytree(str(distribution("pip").locate_file("pip")), modules / "site-packages/pip")
+    (command := rootfs / "usr/bin/pip").write_text('#!/bin/sh\nexec python -m pip "$@"\n')
+    command.chmod(0o755)
+    system = f"usr/lib/{sysconfig.get_config_var('MULTIARCH')}"
+    for name in WHEEL_LIBRARIES:
+        copy(f"/{system}/{name}", rootfs / system / name)
+
+
 copy(sys.executable, rootfs / "usr/bin/python")
 shutil.copytree(sysconfig.get_path("stdlib"), modules, ignore=UNUSED)
-shutil.copytree(Path(hedgerow.__file__).parent, modules / "hedgerow")
-copy_dependencies("hedgerow")
+if sys.argv[2:] == ["pip"]:
+    copy_pip()
+else:
+    shutil.copytree(Path(hedgerow.__file__).parent, modules / "hedgerow")
+    copy_dependencies("hedgerow")
 copy_shared_libraries()
 compileall.compile_dir(modules, quiet=1)  # or each pod would compile at its start

@@ -15,7 +15,7 @@ import { TEST_CONTAINER_TOOLS } from "./cluster/requirements.ts";
 export type Files = (rootfs: string) => Promise<unknown>;
 
 /** Writes the stand-in for distroless with further files. Returns the lines that replace its `FROM`. */
-async function prepareBase(context: string, files: readonly Files[] = []): Promise<string> {
+export async function prepareBase(context: string, files: readonly Files[] = []): Promise<string> {
   const rootfs = join(context, "rootfs");
   await mkdir(rootfs);
   for (const add of [makeBase, ...files]) await add(rootfs);

@@ -71,13 +71,13 @@ export class Cluster implements AsyncDisposable {
     return mkdtemp(join(this.folder, "state/tmp/test-"));
   }
 
-  /** Builds the images that the kubelet does not have yet. */
+  /** Builds the images that the kubelet does not have yet. A `RUN` has the network of the cluster, and so no link. */
   async load(...images: readonly Image[]): Promise<void> {
     for (const image of new Set(images).difference(this.#loaded)) {
       const context = await this.temporaryFolder();
       await Bun.write(join(context, "Dockerfile"), await image.prepare(context));
       await this.shell(
-        `buildah --storage-driver overlay build --pull-never --isolation chroot \
+        `buildah --storage-driver overlay build --pull-never --isolation oci --network host \
           --signature-policy /run/cluster/image-policy.json --tag docker-archive:image.tar:${image.name} .
         ctr images import image.tar`,
         context,

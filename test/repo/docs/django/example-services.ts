@@ -32,15 +32,18 @@ export function startProvider(): Provider {
   return provider;
 }
 
-/** `errors` has the class of each reported exception. */
+/** `errors` has the class of each reported exception, and its task. */
 export function startSentry(): { readonly dsn: string; readonly errors: string[] } {
   const errors: string[] = [];
   const host = listen(async (request) => {
     const body = await request.bytes();
     const envelope = DECOMPRESS[request.headers.get("content-encoding") ?? ""]?.(body) ?? body;
     for (const line of new TextDecoder().decode(envelope).trim().split("\n")) {
-      const item: { exception?: { values: { type: string }[] } } = JSON.parse(line);
-      errors.push(...(item.exception?.values.map(({ type }) => type) ?? []));
+      const item: { exception?: { values: { type: string }[] }; tags?: { task?: string } } =
+        JSON.parse(line);
+      errors.push(
+        ...(item.exception?.values.map(({ type }) => `${type} in ${item.tags?.task}`) ?? []),
+      );
     }
     return new Response();
   });

@@ -87,7 +87,7 @@ test(
 
     expect(JSON.parse(await request("/shows/1/wish", {}))).toEqual({ shows: [1] });
     await untilPrinted(worker, "To: ann@example.com");
-    expect(sentry.errors).toEqual(["HTTPError"]);
+    expect(sentry.errors).toEqual(["HTTPError in charge"]);
     expect(outputOf(worker)).not.toContain("Warning");
   },
   TIMEOUT_MS,

@@ -22,7 +22,7 @@ print("after the mail:", *map(status_of, results))
 until(lambda: all(status_of(each) == "SUCCESSFUL" for each in results))`;
 
 shopTest("tasks follow Django's contract, with a node and without one", async (shop) => {
-  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 13 tests");
+  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 14 tests");
 });
 
 shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it", async (shop) => {
@@ -32,7 +32,7 @@ shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it
   const old = await startTaskWorker(shop, "--queue", "mail");
   expect(outputOf(old)).toContain("The worker runs tasks of the queues mail.");
   await untilPrinted(web, "after the mail: READY READY SUCCESSFUL");
-  await untilPrinted(old, "waits for another worker, since here TASKS has no queue 'new'");
+  await untilPrinted(old, "waits for another worker. In this one, TASKS has no queue 'new'");
   expect(await stop(old)).toBe(0);
 
   await shop.append("mysite/settings.py", 'TASKS["default"]["QUEUES"].append("new")\n');

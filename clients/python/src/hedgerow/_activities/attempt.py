@@ -166,7 +166,7 @@ class Attempt:
             self._decide(REFUSED if end is None else self._outcome_of(end))
 
     def _give_up(self, reason: HedgerowError) -> None:
-        logger.warning("%s still runs after its `lost`: call activity.raise_if_lost() in long work", self._what)
+        logger.warning("%s still runs after its `lost`: %s", self._what, self._handler.declared.late_fix)
         first = self.lost.reason or reason
         self._decide(self._outcome_after(reason if first.code == "canceled" else first))
 

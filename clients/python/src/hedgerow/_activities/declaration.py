@@ -30,6 +30,8 @@ class DeclaredActivity:
         self.title = title = f"{kind.__name__}.{self.name}"
         self.endings = endings
         self.default_max_concurrent = DEFAULT_MAX_CONCURRENT
+        self.late_fix = "call activity.raise_if_lost() in long work"
+        """The advice for a function that outlasts its signal."""
         self.is_offered = True
         """If false, this process starts and ends the activity, and leaves its attempts to others."""
         self._function = function

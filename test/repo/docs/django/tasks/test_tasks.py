@@ -127,6 +127,14 @@ class Rules:
 
         async_to_sync(view)()
 
+    def rule_a_final_failure_is_in_our_log_and_is_stored_without_secrets(self):
+        text = "postgres://ann:s3/cr@t@db/x?token=s3cr&a=1 https://s3cr@host {'Authorization': 'Bearer s3cr'} http://h:80/a@b"
+        with self.assertLogs("hedgerow", "ERROR") as log:
+            result = self.finish(tasks.fail.enqueue(text), ValueError)
+        self.assertIn(f"the task shop.tasks.fail ('tasks/{result.id}') has failed", log.output[0])
+        masked = "postgres://ann:...@db/x?token=...&a=1 https://...@host {'Authorization': ...} http://h:80/a@b"
+        self.assertEqual(result.errors[0].traceback.splitlines()[-1], f"ValueError: {masked}")
+
     def rule_an_error_fails_the_task_at_once_and_reaches_the_signal_and_the_log(self):
         with recording_signals() as sent, self.assertLogs("django.tasks", "ERROR") as log:
             result = self.finish(tasks.fail.enqueue(), ValueError)
@@ -263,6 +271,13 @@ class WithoutNode(Rules, TestCase):
         self.assertRaises(TaskResultDoesNotExist, hour.refresh)
         pass_time(timedelta(days=2))
         self.assertRaises(TaskResultDoesNotExist, week.refresh)
+
+    def test_a_task_runs_soon_after_a_rollout_has_brought_it(self):
+        result = tasks.echo.enqueue()
+        with mock.patch.object(tasks, "echo", None), self.assertLogs("hedgerow", "WARNING"):
+            pass_time(timedelta(seconds=80), run_activities=True)
+        pass_time(timedelta(seconds=15), run_activities=True)
+        self.assertEqual(status_of(result), "SUCCESSFUL")
 
     def test_a_task_waits_while_the_worker_lacks_it_or_its_parameter(self):
         for replacement in (None, tasks.decline):

@@ -14,9 +14,9 @@ from ._options import DEFAULT_KEEP_RESULTS
 from ._record import PREFIX, Call, End, Record, error_of
 from ._task import find_task
 
-_POSTPONEMENT_GROWTH = 1.5
-_MAX_POSTPONEMENT_STEPS = 14
-"""A task that no worker has is tried after 1 s at first, and every five minutes in the end."""
+_POSTPONEMENT_GROWTH = 1.1
+_MAX_POSTPONEMENT_STEPS = 60
+"""A task that no worker has is tried again after 1 s and a tenth of its wait so far, at most after five minutes."""
 
 
 class Queue(NamedTuple):

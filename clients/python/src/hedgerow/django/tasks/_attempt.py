@@ -58,7 +58,7 @@ def run_attempt(activity: Activity, record: Record) -> Outcome | None:
 def warn_of_wait(key: str, reason: str) -> None:
     if now() >= _next_warnings.get(reason, -math.inf):
         _next_warnings[reason] = now() + WARNING_INTERVAL
-        logger.warning("%r waits for another worker, since here %s", key, reason)
+        logger.warning("%r waits for another worker. In this one, %s", key, reason)
 
 
 def sender_of(record: Record) -> type:
@@ -183,6 +183,8 @@ class _Attempt:
     def _report(self, end: End) -> None:
         record = self._record
         if end.pause is None:
+            if end.error is not None:  # without DEBUG, Django's default logging prints nothing of `django.tasks`
+                logger.error("the task %s (%r) has failed", record.call.path, self._activity.key, exc_info=True)
             task_finished.send_robust(sender_of(record), task_result=record.result_of(self._task, self._id))
         else:
             names = record.attempts, record.call.path, self._activity.key, end.pause

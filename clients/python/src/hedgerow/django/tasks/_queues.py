@@ -18,6 +18,7 @@ from ._backend import Backend
 from ._record import PREFIX, Record
 
 _PLAIN_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,63}")
+_LATE_FIX = 'split the task, or for a stop raise HEDGEROW["ACTIVITY_GRACE"] and terminationGracePeriodSeconds'
 _MAX_STEPS = 64
 """Maximum steps that run at once. More save no commits, and their threads keep the GIL from the renewals."""
 
@@ -51,7 +52,9 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     key_state = declaration_of(kind).key_state
     key_state._has_own_threads = True
     for queue in limits:
-        key_state._activities[_activity_name_of(queue)].is_offered = only is None or queue.name in only
+        declared = key_state._activities[_activity_name_of(queue)]
+        declared.is_offered = only is None or queue.name in only
+        declared.late_fix = _LATE_FIX
     return {PREFIX: kind}
 
 

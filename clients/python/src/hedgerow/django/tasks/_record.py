@@ -13,6 +13,7 @@ from django.utils.json import normalize_json
 
 from ... import ignore_unknown_fields
 from ..._states.json_text import dump_tree
+from ._secrets import mask_secrets
 from ._task import AnyTask, changed_task
 
 PREFIX = "tasks/"
@@ -136,7 +137,7 @@ class Record:
 
 
 def error_of(kind: type[BaseException], traceback: str) -> Error:
-    printable = traceback.encode(errors="backslashreplace").decode().replace("\0", r"\x00")
+    printable = mask_secrets(traceback).encode(errors="backslashreplace").decode().replace("\0", r"\x00")
     return Error(_cut(f"{kind.__module__}.{kind.__qualname__}", _MAX_NAME_BYTES), _cut(printable, _MAX_ERROR_BYTES))
 
 

@@ -71,7 +71,7 @@ def find_task(path: str) -> AnyTask:
     try:
         found = None if "__main__" in path.split(".") else import_string(path)  # that import would run a program
     except Exception as error:
-        raise InvalidTask(f"cannot import the task {path}, since {error!r}: define it with @task") from error
+        raise InvalidTask(f"the import of the task {path} fails with {error!r}: define it with @task") from error
     if not isinstance(found, tasks.Task):
         raise InvalidTask(f"{path} is no task that a worker can import: put @task above its def, in a module of an app")
     return found

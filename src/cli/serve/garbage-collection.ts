@@ -20,8 +20,8 @@ function isLeftOver(before: Sample, now: Sample, smallestBytes: number): boolean
 }
 
 /**
- * Frees memory after bursts of work, since the garbage collector may not run in a quiet process. `collect` also
- * drops compiled code, so `collect` must not run under load. The result's `cancel` stops the checks.
+ * Frees memory after bursts of work, since the garbage collector may not run in a quiet process. `collect` blocks
+ * the process, so it does not run under load. The result's `cancel` stops the checks.
  */
 export function collectAfterBursts(
   clock: Clock,

@@ -207,7 +207,8 @@ async function serve(
   // Frees 2 MB that only the start needed. This takes 5 ms at a time when no caller waits.
   let settled = clock.schedule(SETTLED_MS, () => {
     Bun.shrink();
-    settled = collectAfterBursts(clock, processUsage, () => Bun.shrink());
+    // `shrink` would also drop the compiled code, so each burst would cost twice the processor time.
+    settled = collectAfterBursts(clock, processUsage, () => Bun.gc(true));
   });
   closing.defer(() => settled.cancel());
   const spare = keepSpareDescriptors(clock, listeners.all, logger);

@@ -1,8 +1,8 @@
 import sys
+from typing import Any
 
 import sentry_sdk
 from django.dispatch import receiver
-from django.tasks import TaskResult
 from django.tasks.signals import task_finished
 
 import hedgerow
@@ -18,7 +18,7 @@ def report_sales(run: hedgerow.Run) -> None:
 
 
 @receiver([task_finished, handler_failed])
-def report_failure(task_result: TaskResult | None = None, **kwargs: object) -> None:
+def report_failure(task_result: Any = None, **kwargs: object) -> None:
     if error := sys.exception():
         tags = {"task": task_result.task.name, "task_id": task_result.id} if task_result else {}
         sentry_sdk.capture_exception(error, tags=tags)

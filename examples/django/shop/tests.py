@@ -21,16 +21,16 @@ class OrderTests(TestCase):
         return str(self.client.post(f"/orders/{self.order}/pay").json()["status"])
 
     def test_an_unpaid_order_expires(self) -> None:
-        pass_time(timedelta(minutes=9), run_activities=True)
+        pass_time(timedelta(minutes=9))
         self.assertEqual(self.show.free_seats(), 3)
-        pass_time(timedelta(minutes=1), run_activities=True)
+        pass_time(timedelta(minutes=1))
         self.assertEqual((self.pay(), self.show.free_seats()), ("expired", 5))
 
     def test_a_failed_charge_is_retried(self) -> None:
         self.charge.side_effect = [ConnectionError, True]
         self.pay()
         with expect_failures(ConnectionError):
-            pass_time(timedelta(minutes=1), run_activities=True)
+            pass_time(timedelta(minutes=1))
         self.assertEqual(Order.objects.get().status, "paid")
 
     def test_a_second_click_charges_nothing(self) -> None:
@@ -48,7 +48,7 @@ class OrderTests(TestCase):
         self.charge.side_effect = ConnectionError("the provider is down")
         self.pay()
         with expect_failures(ConnectionError):
-            pass_time(timedelta(hours=1), run_activities=True)
+            pass_time(timedelta(hours=1))
         self.client.force_login(User.objects.create_superuser("support"))
         self.assertContains(self.client.get("/admin/shop/order/?status=charging"), "the provider is down")
 

@@ -1,6 +1,6 @@
 // The backend for Django's tasks. ../frameworks/django-tasks.test.ts has the crashes.
 import { expect, test } from "bun:test";
-import { outputOf, type Shop, stop, untilPrinted } from "./shop.ts";
+import { commandOf, outputOf, type Shop, stop, untilPrinted } from "./shop.ts";
 import { createTaskShop, startTaskWorker } from "./task-shop.ts";
 
 /** The first test may install Python's packages. */
@@ -22,7 +22,7 @@ print("after the mail:", *map(status_of, results))
 until(lambda: all(status_of(each) == "SUCCESSFUL" for each in results))`;
 
 shopTest("tasks follow Django's contract, with a node and without one", async (shop) => {
-  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 14 tests");
+  expect(await shop.run("python manage.py test shop.test_tasks")).toContain("Ran 15 tests");
 });
 
 shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it", async (shop) => {
@@ -40,6 +40,18 @@ shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it
   expect(outputOf(worker)).toContain("default, mail, new; actors holds/; cron jobs sales-report.");
   expect(await web.ended(), outputOf(web)).toBe(0);
   expect(await stop(worker)).toBe(0);
+});
+
+shopTest("a worker on another database than the nodes' takes no task", async (shop) => {
+  await shop.startNode(undefined, "tasks/,holds/");
+  const id = (await shop.shell("from shop.tasks import echo; print(echo.enqueue().id)")).trim();
+  await shop.append("mysite/settings.py", 'DATABASES["default"]["NAME"] = "postgres"\n');
+  const output = await shop.run(commandOf("worker"), 1);
+  expect(output).toContain(
+    "the worker takes no tasks, since the database postgres has no function",
+  );
+  const read = `from shop.tasks import echo; print(echo.get_result("${id}").status)`;
+  expect(await shop.shell(read)).toContain("READY");
 });
 
 const HANGING_ACTOR = `

@@ -1,6 +1,6 @@
 """Several actors for tests, without a node."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -52,16 +52,20 @@ class OfflineCluster:
         Example:
             cluster.pass_time(timedelta(days=365))
         """
+        self._pass_time(delay, lambda _: run_activities)
+
+    def _pass_time(self, delay: Seconds, runs_activities: Callable[[str], bool]) -> None:
+        """`runs_activities` decides by an actor's key."""
         end = self._time + timedelta(seconds=seconds_of("delay", delay, 0, _MAX_DELAY))
         budget = AttemptBudget()
         while True:
             if (call := self._take_queued_call()) is not None:
                 budget.spend(f"a queued call of {call[0]!r}", self._time)
                 self.run_queued_call(call)
-            elif (due := min(self._due_work(run_activities), default=None)) is not None and due[0] <= end:
+            elif (due := min(self._due_work(runs_activities), default=None)) is not None and due[0] <= end:
                 self._move_to(due[0])
                 budget.spend(f"{due[2]} of {due[1]!r}", self._time)
-                self._actors[due[1]].pass_time(0, run_activities=run_activities)
+                self._actors[due[1]].pass_time(0, run_activities=runs_activities(due[1]))
             else:
                 return self._move_to(end)
 
@@ -85,11 +89,11 @@ class OfflineCluster:
     def _new_actor(self, kind: type, id: str) -> OfflineActor[Any]:
         return OfflineActor(kind, id, node=self, time=self._time)
 
-    def _due_work(self, with_activities: bool) -> Iterator[tuple[datetime, str, str]]:
+    def _due_work(self, runs_activities: Callable[[str], bool]) -> Iterator[tuple[datetime, str, str]]:
         """The time, the key and the kind of each pending alarm, and of each actor's next activity."""
         for key, each in self._actors.items():
             yield from ((alarm.time, key, "an alarm") for alarm in each._offline._alarms.in_order())
-            if with_activities and (due := each._offline._activities.earliest()):
+            if runs_activities(key) and (due := each._offline._activities.earliest()):
                 yield due[0], key, "an activity"
 
     def _move_to(self, time: datetime) -> None:

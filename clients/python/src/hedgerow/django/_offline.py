@@ -62,10 +62,10 @@ class _ProjectCluster(OfflineCluster):
 
         return refuse
 
-    def pass_time(self, delay: Seconds, *, run_activities: bool = False) -> None:
+    def _pass_time(self, delay: Seconds, runs_activities: Callable[[str], bool]) -> None:
         with clock.standing():
             self._time = clock.actors_time
-            super().pass_time(delay, run_activities=run_activities)
+            super()._pass_time(delay, runs_activities)
 
     def note_failure(self, title: str, error: BaseException) -> None:
         """Fails the test unless it expects the error. `title` names the work, as "the alarm expire of 'holds/7'"."""
@@ -102,8 +102,8 @@ class _ProjectCluster(OfflineCluster):
                 return each.call
         return None
 
-    def _due_work(self, with_activities: bool) -> Iterator[tuple[datetime, str, str]]:
-        yield from super()._due_work(with_activities)
+    def _due_work(self, runs_activities: Callable[[str], bool]) -> Iterator[tuple[datetime, str, str]]:
+        yield from super()._due_work(runs_activities)
         yield from ((time, key, "a queued call") for key, (time, _) in self._retries.items() if time > self._time)
 
     def _move_to(self, time: datetime) -> None:

@@ -10,18 +10,20 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
+from django.core.management.base import CommandError
 from django.db import OperationalError, connections
 
+from .._actors.inbox_check import find_inbox_problem
 from .._attach.sigterm import handling_sigterm
-from .._cluster import Cluster
+from .._cluster import Cluster, connect
 from .._errors import HedgerowError, StoppedError, UnauthenticatedError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._transport.service import Service
 from ._declarations import schedules
 from ._settings import read_settings
 
-_DATABASE_WAIT = 60
-"""Seconds, as for the first attachment. The database may start beside the worker."""
+_START_WAIT = 60
+"""Seconds, as for the first attachment. The database and the nodes may start beside the worker."""
 _RETRY_PAUSE = 1
 
 
@@ -30,7 +32,7 @@ def wait_for_database(warn: Callable[[str], None]) -> None:
     connection = connections[read_settings().database]
     if connection.vendor != "postgresql":
         return
-    deadline, warned = time.monotonic() + _DATABASE_WAIT, ""
+    deadline, warned = time.monotonic() + _START_WAIT, ""
     with handling_sigterm(sys.exit), closing(connection):
         while True:
             try:
@@ -42,6 +44,29 @@ def wait_for_database(warn: Callable[[str], None]) -> None:
                 if warned != (warned := str(error)):
                     warn(f"the worker waits for the database {connection.alias!r}: {error}")
             time.sleep(_RETRY_PAUSE)
+
+
+def require_inbox(prefix: str, warn: Callable[[str], None]) -> None:
+    """Raises unless the nodes read this database's inbox. In another one a task would miss its rows, and succeed."""
+    found = read_settings()
+    connection = connections[found.database]
+    if connection.vendor != "postgresql":
+        return
+    deadline, warned = time.monotonic() + _START_WAIT, ""
+    with handling_sigterm(sys.exit), connect(found.addresses, **found.client_options) as client:
+        while True:
+            try:
+                with closing(connection), connection.cursor() as cursor:
+                    problem = find_inbox_problem(client, cursor, found.schema, [prefix])
+                break
+            except HedgerowError as error:
+                if isinstance(error, UnauthenticatedError) or time.monotonic() > deadline:
+                    raise
+                if warned != (warned := error.code):
+                    warn(f"the worker is not ready: {error}")
+            time.sleep(_RETRY_PAUSE)
+    if problem is not None:
+        raise CommandError(f"the worker takes no tasks, since {problem}; or correct DATABASES")
 
 
 def wait_for_nodes(client: Cluster, warn: Callable[[str], None]) -> None:

@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager
 
 from django.db import connections
 from django.test import TransactionTestCase
+from django.utils.asyncio import async_unsafe
 
 from .._actors.queued_call import QueuedCall
 from .._arguments import Seconds
@@ -16,6 +17,7 @@ from ._due_work import inbox_rows, wait_for_due_work
 from ._node import store_flags
 from ._offline import offline_cluster
 from ._settings import read_settings
+from ._task_actors import queues_of
 from ._worker import running_worker
 
 __all__ = [
@@ -28,7 +30,10 @@ __all__ = [
     "run_tasks",
 ]
 
+_refusing_event_loop = async_unsafe("this helper cannot run in an event loop: wrap it in sync_to_async")
 
+
+@_refusing_event_loop
 def queued_calls() -> list[QueuedCall]:
     """Returns the calls that the test has queued and not run, in their order, as `hedgerow.queued_call` gives them."""
     if os.getpid() in worker_clients:
@@ -36,6 +41,7 @@ def queued_calls() -> list[QueuedCall]:
     return [each.call for each in offline_cluster().waiting()]
 
 
+@_refusing_event_loop
 def run_queued_calls(*, run_activities: bool = False) -> None:
     """Runs the queued calls and the due alarms, and with `run_activities` the due activities. Raises if one fails.
 
@@ -47,19 +53,22 @@ def run_queued_calls(*, run_activities: bool = False) -> None:
         offline_cluster().pass_time(0, run_activities=run_activities)
 
 
+@_refusing_event_loop
 def pass_time(delay: Seconds, *, run_activities: bool = False) -> None:
     """Runs the queued calls, and moves `step.time` and `timezone.now()` without waiting, until the test ends.
 
-    Each alarm fires at its own time. Activities wait, unless `run_activities` runs them in the same way. The first
-    failure raises `HandlerFailedError`, unless `expect_failures` expects it.
+    Each task and alarm runs at its own time. Activities wait, unless `run_activities` runs them in the same way. The
+    first failure raises `HandlerFailedError`, unless `expect_failures` expects it.
     """
     if os.getpid() in worker_clients:
         raise RuntimeError("a real node follows the real time: fire the alarm with the node's ring_alarm")
-    offline_cluster().pass_time(delay, run_activities=run_activities)
+    cluster = offline_cluster()
+    task_prefixes = tuple(prefix for prefix, kind in cluster._kinds.items() if queues_of(kind))
+    cluster._pass_time(delay, lambda key: run_activities or key.startswith(task_prefixes))
 
 
 def run_tasks() -> None:
-    """Runs the enqueued tasks that are due, and those that they enqueue. `pass_time` makes later ones due.
+    """Runs the enqueued tasks that are due, and those that they enqueue. `pass_time` runs later ones.
 
     A task's error raises `HandlerFailedError`, unless it is a `Rejected`, or `expect_failures` expects it.
     """

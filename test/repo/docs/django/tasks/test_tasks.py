@@ -9,7 +9,7 @@ from contextlib import contextmanager, nullcontext, suppress
 from datetime import UTC, datetime, timedelta
 from unittest import mock
 
-from asgiref.sync import async_to_sync
+from asgiref.sync import async_to_sync, sync_to_async
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.db import transaction
@@ -204,6 +204,14 @@ class Rules:
 class WithoutNode(Rules, TestCase):
     failing = staticmethod(expect_failures)
 
+    async def test_the_helpers_refuse_an_event_loop_in_which_they_would_see_no_task(self):
+        result = await tasks.echo.aenqueue()
+        self.assertRaises(SynchronousOnlyOperation, run_tasks)
+        self.assertRaises(SynchronousOnlyOperation, pass_time, 1)
+        await sync_to_async(run_tasks)()
+        await result.arefresh()
+        self.assertEqual(result.status, "SUCCESSFUL")
+
     def test_the_backend_declares_its_features(self):
         features = ("defer", "async_task", "get_result", "priority")
         self.assertEqual([getattr(default_task_backend, f"supports_{each}") for each in features], [True] * 3 + [False])
@@ -240,9 +248,9 @@ class WithoutNode(Rules, TestCase):
         hour = timedelta(hours=1)
         results = [tasks.echo.using(run_after=each).enqueue() for each in (timezone.now() + hour, hour)]
         pass_time(timedelta(minutes=59))
-        self.assertEqual([self.finish(each).status for each in results], ["READY"] * 2)
+        self.assertEqual([status_of(each) for each in results], ["READY"] * 2)
         pass_time(timedelta(minutes=2))
-        self.assertEqual([self.finish(each).status for each in results], ["SUCCESSFUL"] * 2)
+        self.assertEqual([status_of(each) for each in results], ["SUCCESSFUL"] * 2)
         self.assertEqual(
             self.finish(tasks.echo.using(run_after=datetime(1999, 1, 1, tzinfo=UTC)).enqueue()).attempts, 1
         )
@@ -251,7 +259,7 @@ class WithoutNode(Rules, TestCase):
     def test_without_time_zones_all_times_are_naive_and_local(self):
         due = timezone.now() + timedelta(hours=1)
         result = tasks.echo.using(run_after=due).enqueue()
-        pass_time(timedelta(hours=2), run_activities=True)
+        pass_time(timedelta(hours=2))
         found = tasks.echo.get_result(result.id)
         self.assertEqual(found.task.run_after, due)
         self.assertAlmostEqual(found.started_at, due, delta=timedelta(minutes=5))
@@ -259,14 +267,14 @@ class WithoutNode(Rules, TestCase):
     def test_pauses_double_and_many_large_errors_fit(self):
         result = tasks.fail_often.enqueue()
         with expect_failures(ValueError):
-            pass_time(60 + 120 + 180 + 179, run_activities=True)
+            pass_time(60 + 120 + 180 + 179)
             self.assertEqual((status_of(result), result.attempts), ("READY", 4))
-            pass_time(timedelta(hours=3), run_activities=True)
+            pass_time(timedelta(hours=3))
         self.assertEqual((status_of(result), result.attempts, len(result.errors)), ("FAILED", 41, 16))
 
     def test_a_result_expires(self):
         week, hour = tasks.echo.enqueue(), tasks.echo.using(backend="any").enqueue()
-        pass_time(timedelta(days=6), run_activities=True)
+        pass_time(timedelta(days=6))
         self.assertEqual(status_of(week), "SUCCESSFUL")
         self.assertRaises(TaskResultDoesNotExist, hour.refresh)
         pass_time(timedelta(days=2))
@@ -275,18 +283,18 @@ class WithoutNode(Rules, TestCase):
     def test_a_task_runs_soon_after_a_rollout_has_brought_it(self):
         result = tasks.echo.enqueue()
         with mock.patch.object(tasks, "echo", None), self.assertLogs("hedgerow", "WARNING"):
-            pass_time(timedelta(seconds=80), run_activities=True)
-        pass_time(timedelta(seconds=15), run_activities=True)
+            pass_time(timedelta(seconds=80))
+        pass_time(timedelta(seconds=15))
         self.assertEqual(status_of(result), "SUCCESSFUL")
 
     def test_a_task_waits_while_the_worker_lacks_it_or_its_parameter(self):
         for replacement in (None, tasks.decline):
             result = tasks.add_show.enqueue(3)
             with mock.patch.object(tasks, "add_show", replacement), self.assertLogs("hedgerow", "WARNING") as log:
-                pass_time(timedelta(hours=1), run_activities=True)
+                pass_time(timedelta(hours=1))
             self.assertIn("waits for another worker", log.output[0])
             self.assertEqual((status_of(result), result.attempts), ("READY", 0))
-            pass_time(timedelta(minutes=5), run_activities=True)
+            pass_time(timedelta(minutes=5))
             self.assertEqual((status_of(result), result.attempts), ("SUCCESSFUL", 1))
 
     def test_the_system_check_finds_wrong_options(self):

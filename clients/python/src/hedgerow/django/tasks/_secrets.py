@@ -1,4 +1,4 @@
-"""Masks the secrets in a task's traceback. A node masks the errors that it stores, but a traceback is part of a state."""
+"""Masks the secrets in a task's traceback. A node masks the errors that it stores, but never a state."""
 
 import re
 

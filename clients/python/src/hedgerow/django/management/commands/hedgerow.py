@@ -18,7 +18,7 @@ from ...._fields.fields_file import FILE_NAME, FieldsError
 from ....testing import _find_command
 from ..._declarations import discover, locked_work, schedules
 from ..._node import store_flags
-from ..._readiness import parse_address, serving_probe, wait_for_database, wait_for_nodes
+from ..._readiness import parse_address, require_inbox, serving_probe, wait_for_database, wait_for_nodes
 from ..._reloader import SourceWatcher, is_reloaded_child, project_folder, run_with_restarts
 from ..._settings import read_settings
 from ..._task_actors import discover_task_actors, queues_of
@@ -68,6 +68,8 @@ class Command(BaseCommand):
                     stack.enter_context(self._running_node(actors))
                 else:
                     wait_for_database(self._warn)
+                    for prefix in (prefix for prefix, kind in actors.items() if queues_of(kind)):
+                        require_inbox(prefix, self._warn)
                 connections.close_all()
                 worker = running_worker(
                     found.addresses,

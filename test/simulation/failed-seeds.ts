@@ -26,7 +26,7 @@ export const FAILED_SEEDS = {
   spill: [],
   ledgerOperators: [809110924],
   ledgers: [],
-  states: [1453970575, 1453970613],
+  states: [1453970575, 1453970613, 2121499092],
   troubledAlarms: [],
   topicHandOvers: [],
   topicRestarts: [],

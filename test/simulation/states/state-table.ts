@@ -69,9 +69,10 @@ export class StateTable {
     (versions[index] as RowVersion).trimmedAt = now;
     this.trimmed++;
     const replacedAt = versions[index + 1]?.at ?? Infinity;
-    // The last tombstone is erased after an hour, which passes at once if the database's clock jumps.
-    const hasJumped = this.cluster.databaseJumpedForwardAt >= (versions[index] as RowVersion).at;
-    if (value === "" && replacedAt === Infinity && hasJumped) return;
+    // A tombstone is erased after an hour, even if the key has just been written again. A jump of the database's clock shortens that.
+    const { at } = versions[index] as RowVersion;
+    const hasJumped = this.cluster.databaseJumpedForwardAt >= at;
+    if (value === "" && hasJumped && (replacedAt === Infinity || now - at >= KEPT_MS)) return;
     if (now - replacedAt < KEPT_MS)
       this.violations.push(`43 trimmed early: ${key}: ${id} at ${now}, replaced at ${replacedAt}`);
   }

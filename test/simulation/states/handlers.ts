@@ -78,7 +78,7 @@ export class LoggingHandlers {
   }
 
   /** `host` is called at each step. */
-  runnerAt(host: () => Host): KeyStateRunner {
+  runnerAt(host: (key: string) => Host): KeyStateRunner {
     const handlers = {
       initial: { writer: "" },
       alarmTimeoutMs: ALARM_TIMEOUT_MS,
@@ -86,10 +86,10 @@ export class LoggingHandlers {
         const order = jsonOf(data) as Order;
         const trouble = this.#troubleOf(order);
         const verb = trouble === "throw" ? trouble : order.verb;
-        return this.#run(host(), state, step, verb, order.id, trouble);
+        return this.#run(host(step.key), state, step, verb, order.id, trouble);
       },
       onAlarm: (state: State, step: KeyStep<null>) =>
-        this.#run(host(), state, step, this.#alarmVerb(step.key)),
+        this.#run(host(step.key), state, step, this.#alarmVerb(step.key)),
     };
     const runner = stepRunnerOf({ keyStates: { [PREFIX]: handlers } });
     return observeChains(runner, () => this.chains++);

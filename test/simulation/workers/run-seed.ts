@@ -182,12 +182,18 @@ class WorkerWorld {
 
   /** The log of handlers needs the time of day of each step's owner. */
   #stepsOf(worker: SimulatedWorker): KeyStateRunner {
-    let node: SimulatedNode;
+    // By key, since other keys' steps begin between the calls of a chain.
+    const owners = new Map<string, SimulatedNode>();
     const crash = () => this.fleet.crash(worker, this.cluster.prng.between(0, RESTART_MS));
-    const runner = this.handlers.runnerAt(() => ({ node, machine: worker.machine, crash }));
+    const runner = this.handlers.runnerAt((key) => ({
+      node: owners.get(key) as SimulatedNode,
+      machine: worker.machine,
+      crash,
+    }));
     const run = runner.run.bind(runner);
     runner.run = (request, context) => {
-      node = this.#ownerOf(context as StepContext & MessageContext, request.data === null);
+      const owner = this.#ownerOf(context as StepContext & MessageContext, request.data === null);
+      owners.set(context.key, owner);
       return run(request, context);
     };
     return runner;

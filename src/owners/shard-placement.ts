@@ -33,6 +33,8 @@ export class ShardPlacement {
   #participants: readonly Participant[] = [];
   /** Placement by a gateway's Maglev for the same participants, created at first use. */
   #maglev: ShardPlacement | null = null;
+  /** Grows with each update. */
+  revision = 0;
 
   constructor(
     private readonly shards: number,
@@ -46,6 +48,7 @@ export class ShardPlacement {
    * counts.
    */
   update(participants: readonly Participant[]): void {
+    this.revision++;
     this.#participants = participants;
     this.#maglev = null;
     const candidates = new Map<string, Candidate>();

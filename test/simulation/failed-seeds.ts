@@ -34,7 +34,7 @@ export const FAILED_SEEDS = {
   workerBacklogs: [],
   workerLedgers: [],
   workerRollouts: [87],
-  workerSteps: [1640710248, 809111052],
+  workerSteps: [1640710248, 809111052, 2121499017, 2121499028],
   workerTroubles: [],
 } satisfies Record<string, number[]>;
 

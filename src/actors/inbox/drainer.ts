@@ -42,7 +42,7 @@ export class Drainer {
   readonly #sweepers = new Map<string, PrefixSweeper>();
   /** By the owner's address. */
   readonly #subscriptions = new Map<string, KeySubscription>();
-  #owners = "";
+  #placementRevision = -1;
   #isDraining = false;
   #cleansAt = -Infinity;
 
@@ -70,12 +70,12 @@ export class Drainer {
   }
 
   /** Call it every second. Keys that were named to a former or silent owner are lost, so a sweep names them again. */
-  checkOwners(addresses: readonly string[]): void {
+  checkOwners(placementRevision: number): void {
     for (const [owner, { isSilent }] of this.#subscriptions)
       if (isSilent) this.#subscriptions.delete(owner);
-    const owners = addresses.toSorted().join();
-    if (owners !== this.#owners) this.#requestSweeps(this.#subscriptions.values());
-    this.#owners = owners;
+    if (placementRevision !== this.#placementRevision)
+      this.#requestSweeps(this.#subscriptions.values());
+    this.#placementRevision = placementRevision;
   }
 
   stop(): void {

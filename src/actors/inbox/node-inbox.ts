@@ -31,7 +31,10 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 interface NodeInboxOptions extends LeaderAccess {
   readonly inbox: InboxStore;
   readonly prefixes: StatePrefixes;
-  readonly owners: Pick<Owners, "messages" | "ownerOf" | "ownerAddresses" | "observe">;
+  readonly owners: Pick<
+    Owners,
+    "messages" | "ownerOf" | "ownerAddresses" | "placementRevision" | "observe"
+  >;
   readonly attempts: QueuedAttempts;
   readonly restoreHold: RestoreHold;
   /** Addresses of all members. */
@@ -141,7 +144,7 @@ export class NodeInbox {
       this.#setDraining(address === self);
       this.#follow(addresses.includes(self) ? address : null);
     });
-    this.#drainer?.checkOwners(addresses);
+    this.#drainer?.checkOwners(owners.placementRevision);
     attempts.resting.dropLostProbes((key) => owners.messages.owned(key) !== null);
   };
 

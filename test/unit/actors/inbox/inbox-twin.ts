@@ -129,7 +129,7 @@ export class InboxTwin {
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       this.clock.pass(TICK_MS);
       if (this.clock.now() % 1_000 === 0 && !this.#stop.signal.aborted) {
-        this.drainer.checkOwners(Array.from({ length: this.#owners }, (_, n) => `${n}`));
+        this.drainer.checkOwners(0);
         for (const resting of this.#restingCalls) resting.dropLostProbes(() => true);
       }
       await new Promise(setImmediate);

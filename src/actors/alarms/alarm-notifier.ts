@@ -132,7 +132,9 @@ export class AlarmNotifier {
       hasTaken = false;
       for (const queue of this.#queues.values()) {
         if (queue.waiting.size === 0 && queue.open === 0) this.#queues.delete(queue.name);
-        if (queue.waiting.size === 0 || queue.open === MAX_OPEN_NOTICES) continue;
+        // Waits until a full call fits. Refused notices would otherwise split up, until each had a call of its own.
+        const count = Math.min(NOTICES_PER_CALL, queue.waiting.size);
+        if (count === 0 || queue.open + count > MAX_OPEN_NOTICES) continue;
         const batch = this.#takeBatch(queue);
         if (batch.length > 0) void this.#send(queue, batch);
         hasTaken = true;

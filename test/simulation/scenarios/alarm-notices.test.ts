@@ -1,6 +1,10 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { CALL_BOUNDS } from "../../../src/concurrency/call-limiter.ts";
-import { AlarmService, type RingAlarmsRequest } from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
+import {
+  AlarmService,
+  NoticeOutcome,
+  type RingAlarmsRequest,
+} from "../../../src/gen/hedgerow/v1/alarms_pb.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import { MAX_OPEN_NOTICES } from "../../../src/actors/alarms/alarm-notifier.ts";
 import { MAX_RINGING_ALARMS } from "../../../src/actors/alarms/alarm-server.ts";
@@ -70,6 +74,21 @@ test("a burst goes out in batches, with one notice for each alarm", () => {
   story.pass(5_000);
   expect([story.rings.length, seen.notices]).toEqual([600, 600]);
   expect(seen.calls).toBeLessThan(60);
+});
+
+test("an owner that refuses most notices of a backlog still gets them in full calls", () => {
+  const story = new AlarmStory();
+  const owner = story.follower();
+  let count = 0;
+  const seen = countNotices(story, owner, async (request) => ({
+    results: (request as RingAlarmsRequest).notices.map(() => ({
+      outcome: ++count % 7 === 0 ? NoticeOutcome.IN_PROGRESS : NoticeOutcome.BUSY,
+    })),
+  }));
+  story.setAlarms(story.keys("games/", 300, owner), 1_000);
+  story.pass(30_000);
+  expect(seen.calls).toBeGreaterThan(100);
+  expect(seen.notices / seen.calls).toBeGreaterThan(12);
 });
 
 test("an owner that never responds has few open notices, and delays no other owner", () => {

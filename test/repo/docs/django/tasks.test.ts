@@ -42,6 +42,25 @@ shopTest("tasks wait for a worker that has their queue, and `--queue` chooses it
   expect(await stop(worker)).toBe(0);
 });
 
+shopTest(
+  "a task that began while `QUEUES` was empty runs once it lists the queues",
+  async (shop) => {
+    await shop.append("mysite/settings.py", 'TASKS["default"]["QUEUES"] = []\n');
+    await shop.startNode(undefined, "tasks/,holds/");
+    const old = await startTaskWorker(shop, "--queue", "mail");
+    const printed = await shop.shell(`from hedgerow.django import cluster
+from hedgerow.django.tasks._actor import TaskActor
+from shop.tasks import echo; from shop.waits import until
+id = echo.enqueue().id; until(lambda: cluster.actor(TaskActor, id).state().task); print(id)`);
+    expect(await stop(old)).toBe(0);
+
+    await shop.append("mysite/settings.py", 'TASKS["default"]["QUEUES"] = ["default", "mail"]\n');
+    await startTaskWorker(shop);
+    await shop.shell(`from shop.tasks import echo; from shop.waits import status_of, until
+result = echo.get_result("${printed.trim()}"); until(lambda: status_of(result) == "SUCCESSFUL")`);
+  },
+);
+
 shopTest("a worker on another database than the nodes' takes no task", async (shop) => {
   await shop.startNode(undefined, "tasks/,holds/");
   const id = (await shop.shell("from shop.tasks import echo; print(echo.enqueue().id)")).trim();

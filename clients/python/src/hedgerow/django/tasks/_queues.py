@@ -27,17 +27,21 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     """Returns none if no alias has this backend. With `only`, the worker runs no attempt of another queue."""
     limits: dict[Queue, int | None] = {}
     keep_results: dict[str, float] = {}
+    closed: set[Queue] = set()  # these only finish the tasks that began while their backend took any queue
     for backend in task_backends.all():
         if isinstance(backend, Backend):
             options = backend.read_options()
             keep_results[backend.alias] = options.keep_results
-            for name in backend.queues or [*options.limits, None]:
+            if backend.queues:
+                closed.add(Queue(backend.alias, None))
+            for name in [*(backend.queues or options.limits), None]:
                 limits[Queue(backend.alias, name)] = None if name is None else options.limits.get(name)
     if unknown := set(only or ()) - {queue.name for queue in limits}:
         raise ImproperlyConfigured(f"TASKS has no queue {min(unknown)!r}: add it to QUEUES, or without those to LIMITS")
     if len(limits) > MAX_ACTIVITY_NAMES:
         fix = 'set "QUEUES" to [], with which all queues outside LIMITS count as one'
-        raise ImproperlyConfigured(f"TASKS has {len(limits)} queues, and the limit is {MAX_ACTIVITY_NAMES}: {fix}")
+        problem = f"TASKS has {len(limits)} queues and backends, and the limit is {MAX_ACTIVITY_NAMES}"
+        raise ImproperlyConfigured(f"{problem}: {fix}")
     if not limits:
         return {}
     autodiscover_modules("tasks")  # a broken module fails the worker's start, and so stops a rollout
@@ -46,7 +50,8 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     for queue, limit in limits.items():
         name = _activity_name_of(queue)
         run, done, failed = _declare_activity(name, limit)
-        activities[queue] = run
+        if queue not in closed:
+            activities[queue] = run
         members |= {f"run {name}": run, f"done {name}": done, f"failed {name}": failed}
     kind: type = actor(PREFIX, max_concurrent_alarms=_MAX_STEPS)(type("Task", (TaskActor,), members))
     key_state = declaration_of(kind).key_state

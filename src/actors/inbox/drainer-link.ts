@@ -26,12 +26,13 @@ export interface DrainerLinkOptions extends Omit<DrainerOptions, "onChange"> {
   ) => Promise<readonly NamedKeys[]>;
 }
 
+type OwnDrainer = Pick<Drainer, "checkOwners" | "stop">;
+
 /** Takes an owner's keys from one drainer until `stop`. While that drainer is out of reach, the owner has its own. */
 export class DrainerLink {
   readonly #stop = new AbortController();
   #reachedAt: number;
-  /** Stops the owner's own drainer; null if it has none. */
-  #stopOwn: (() => void) | null = null;
+  #own: OwnDrainer | null = null;
 
   constructor(
     private readonly options: DrainerLinkOptions,
@@ -42,9 +43,14 @@ export class DrainerLink {
     void feedKeys({ ...options, signal, owner: options.self, take: (each) => this.#take(each) });
   }
 
+  /** Call it every second, like the drainer's. */
+  checkOwners(placementRevision: number): void {
+    this.#own?.checkOwners(placementRevision);
+  }
+
   stop(): void {
     this.#stop.abort();
-    this.#stopOwn?.();
+    this.#own?.stop();
   }
 
   async #take(request: KeyRequest): Promise<readonly NamedKeys[]> {
@@ -56,18 +62,18 @@ export class DrainerLink {
       return keys;
     } catch (error) {
       if (!signal.aborted && clock.now() - this.#reachedAt >= CUT_OFF_MS)
-        this.#stopOwn ??= this.#drainOwnKeys(HedgerowError.from(error));
+        this.#own ??= this.#drainOwnKeys(HedgerowError.from(error));
       throw error;
     }
   }
 
   #onReached(): void {
     this.#reachedAt = this.options.clock.now();
-    this.#stopOwn?.();
-    this.#stopOwn = null;
+    this.#own?.stop();
+    this.#own = null;
   }
 
-  #drainOwnKeys(cause: HedgerowError): () => void {
+  #drainOwnKeys(cause: HedgerowError): OwnDrainer {
     const { logger, self } = this.options;
     const onChange = (isDraining: boolean) => {
       const problem =
@@ -79,9 +85,12 @@ export class DrainerLink {
     const stop = new AbortController();
     const take = (request: KeyRequest) => drainer.take(request);
     void feedKeys({ ...this.options, signal: stop.signal, owner: self, take });
-    return () => {
-      stop.abort();
-      drainer.stop();
+    return {
+      checkOwners: (placementRevision) => drainer.checkOwners(placementRevision),
+      stop() {
+        stop.abort();
+        drainer.stop();
+      },
     };
   }
 }

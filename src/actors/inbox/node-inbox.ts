@@ -145,6 +145,7 @@ export class NodeInbox {
       this.#follow(addresses.includes(self) ? address : null);
     });
     this.#drainer?.checkOwners(owners.placementRevision);
+    this.#link?.checkOwners(owners.placementRevision);
     attempts.resting.dropLostProbes((key) => owners.messages.owned(key) !== null);
   };
 

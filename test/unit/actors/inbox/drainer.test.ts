@@ -159,3 +159,17 @@ test("the keys of a lost response are named again", async () => {
   twin.cut.clear();
   expect(await twin.timeUntilDone(keyOf(1))).toBeLessThan(SILENCE_MS);
 });
+
+test.each([
+  { owner: "that reaches the drainer", isCutOff: false },
+  { owner: "that is cut off", isCutOff: true },
+])("an owner $owner gets a call from a brief change of the placement", async ({ isCutOff }) => {
+  const twin = new InboxTwin();
+  await twin.pass(100);
+  if (isCutOff) twin.cut.add(1);
+  await twin.pass(CUT_OFF_MS + SILENCE_MS);
+  twin.commit([keyOf(1)]);
+  await twin.placeElsewhere(400);
+  expect(twin.rows.size).toBe(1);
+  expect(await twin.timeUntilDone(keyOf(1))).toBeLessThan(2_500);
+});

@@ -72,6 +72,8 @@ export class InboxTwin {
   readonly #links: DrainerLink[] = [];
   readonly #restingCalls: RestingCalls[] = [];
   readonly #owners: number;
+  #revision = 0;
+  #passingOwner: number | null = null;
 
   constructor(private readonly options: TwinOptions = {}) {
     const { clock, logger } = this;
@@ -115,7 +117,16 @@ export class InboxTwin {
   }
 
   ownerOf(key: string): number {
-    return (Number(key.slice(PREFIX.length)) - 1e6) % this.#owners;
+    return this.#passingOwner ?? (Number(key.slice(PREFIX.length)) - 1e6) % this.#owners;
+  }
+
+  /** Places all keys on a further node, which leaves after `ms` and has taken none. */
+  async placeElsewhere(ms: number): Promise<void> {
+    this.#passingOwner = this.#owners;
+    this.#revision++;
+    await this.pass(ms);
+    this.#passingOwner = null;
+    this.#revision++;
   }
 
   /** Queues calls for these keys in one transaction. */
@@ -129,7 +140,7 @@ export class InboxTwin {
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       this.clock.pass(TICK_MS);
       if (this.clock.now() % 1_000 === 0 && !this.#stop.signal.aborted) {
-        this.drainer.checkOwners(0);
+        for (const each of [this.drainer, ...this.#links]) each.checkOwners(this.#revision);
         for (const resting of this.#restingCalls) resting.dropLostProbes(() => true);
       }
       await new Promise(setImmediate);

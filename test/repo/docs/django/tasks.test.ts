@@ -55,7 +55,7 @@ id = echo.enqueue().id; until(lambda: cluster.actor(TaskActor, id).state().task)
     expect(await stop(old)).toBe(0);
 
     await shop.append("mysite/settings.py", 'TASKS["default"]["QUEUES"] = ["default", "mail"]\n');
-    await startTaskWorker(shop);
+    await startTaskWorker(shop, "--queue", "default");
     await shop.shell(`from shop.tasks import echo; from shop.waits import status_of, until
 result = echo.get_result("${printed.trim()}"); until(lambda: status_of(result) == "SUCCESSFUL")`);
   },

@@ -27,7 +27,7 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     """Returns none if no alias has this backend. With `only`, the worker runs no attempt of another queue."""
     limits: dict[Queue, int | None] = {}
     keep_results: dict[str, float] = {}
-    closed: set[Queue] = set()  # these only finish the tasks that began while their backend took any queue
+    closed: set[Queue] = set()  # these only hand back the tasks that began while their backend took any queue
     for backend in task_backends.all():
         if isinstance(backend, Backend):
             options = backend.read_options()
@@ -39,7 +39,7 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     if unknown := set(only or ()) - {queue.name for queue in limits}:
         raise ImproperlyConfigured(f"TASKS has no queue {min(unknown)!r}: add it to QUEUES, or without those to LIMITS")
     if len(limits) > MAX_ACTIVITY_NAMES:
-        fix = 'set "QUEUES" to [], with which all queues outside LIMITS count as one'
+        fix = 'once their tasks have run, set "QUEUES" to [], with which all queues outside LIMITS count as one'
         problem = f"TASKS has {len(limits)} queues and backends, and the limit is {MAX_ACTIVITY_NAMES}"
         raise ImproperlyConfigured(f"{problem}: {fix}")
     if not limits:
@@ -49,7 +49,7 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     members: dict[str, object] = {"_queue_activities": activities, "_keep_results": keep_results}
     for queue, limit in limits.items():
         name = _activity_name_of(queue)
-        run, done, failed = _declare_activity(name, limit)
+        run, done, failed = _declare_activity(name, limit, is_closed=queue in closed)
         if queue not in closed:
             activities[queue] = run
         members |= {f"run {name}": run, f"done {name}": done, f"failed {name}": failed}
@@ -58,7 +58,7 @@ def task_actors(only: Collection[str] | None) -> dict[str, type]:
     key_state._has_own_threads = True
     for queue in limits:
         declared = key_state._activities[_activity_name_of(queue)]
-        declared.is_offered = only is None or queue.name in only
+        declared.is_offered = only is None or queue.name in only or queue in closed
         declared.late_fix = _LATE_FIX
     return {PREFIX: kind}
 
@@ -72,9 +72,9 @@ def _activity_name_of(queue: Queue) -> str:
     return f"{readable[:51]}-{hashlib.sha256(ascii((backend, name)).encode()).hexdigest()[:12]}"
 
 
-def _declare_activity(name: str, limit: int | None) -> tuple[object, object, object]:
+def _declare_activity(name: str, limit: int | None, *, is_closed: bool) -> tuple[object, object, object]:
     def run(activity: Activity, record: Record) -> Outcome | None:
-        return run_attempt(activity, record)
+        return None if is_closed else run_attempt(activity, record)
 
     def done(self: TaskActor, step: Step, outcome: Outcome | None) -> None:
         self.on_outcome(step, outcome)

@@ -7,6 +7,7 @@ import sys
 import textwrap
 import warnings
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pdoc
@@ -45,6 +46,15 @@ def fence_examples(page: pdoc.doc.Doc[Any]) -> None:
             fence_examples(member)
 
 
+def publish_type_parameters(module: ModuleType) -> None:
+    """Makes them globals, since pdoc evaluates an annotation's text without the scope of its class or function."""
+    owners = [each for each in vars(module).values() if inspect.isclass(each) or inspect.isfunction(each)]
+    methods = [each for owner in owners for each in vars(owner).values() if inspect.isfunction(each)]
+    for owner in owners + methods:
+        for parameter in owner.__type_params__:
+            vars(module).setdefault(parameter.__name__, parameter)
+
+
 # The pages show no private attributes, so pdoc need not understand their types.
 warnings.filterwarnings("ignore", r"Error parsing type annotation .* for [\w.]+\._\w+:")
 # The package imports most names on their first use. pdoc would show these without signatures and docstrings.
@@ -53,7 +63,11 @@ hedgerow.__all__.sort(key=rank)
 # pdoc documents and links only the submodules that `__all__` lists.
 hedgerow.__all__ += [name for _, name, _ in pkgutil.iter_modules(hedgerow.__path__) if not name.startswith("_")]
 package = pdoc.doc.Module.from_name("hedgerow")
-for module_page in [package, *package.submodules]:
+module_pages = [package, *package.submodules]  # imports them
+for name, module in list(sys.modules.items()):
+    if name.startswith("hedgerow._"):
+        publish_type_parameters(module)
+for module_page in module_pages:
     fence_examples(module_page)
 for class_page in package.classes:
     select_members(class_page)

@@ -108,6 +108,7 @@ def test_run_schedule_returns_the_outcome_of_its_own_run(hedgerow_node: Node) ->
     assert hedgerow_node.run_schedule("report").outcome == "ok"
 
 
+@pytest.mark.filterwarnings("ignore:.*multi-threaded")
 def test_a_node_stops_while_a_fork_has_its_pipe() -> None:
     reader, writer = os.pipe()
     with start_node():

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
 import threading
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from ._arguments import Seconds
 from ._errors import ErrorCode, HedgerowError
+
+if TYPE_CHECKING:
+    import asyncio  # takes 50 ms, and pytest imports this module in every run
 
 
 class Fence(Protocol):

@@ -3,10 +3,12 @@ import { expect, test } from "bun:test";
 import { connect } from "../../src/client/index.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { LONG } from "../kit/long.ts";
+import { MemoryLimit } from "../kit/memory-limit.ts";
 import { TcpProxy } from "../kit/tcp-proxy.ts";
 import { until } from "../kit/wait.ts";
 import type { Node } from "../process/processes.ts";
 import { BulkDriver } from "./bulk-trial/bulk-driver.ts";
+import { BULK_DRIVERS } from "./bulk-trial/drivers.ts";
 import { digestOf, FILLING, ITEMS_PER_MB, items } from "./bulk-trial/items.ts";
 import { MemoryPeak } from "./bulk-trial/memory-peak.ts";
 import { startBalancer, startCluster, startSpillNodes, TIMEOUT_MS } from "./bulk-trial/scene.ts";
@@ -14,7 +16,16 @@ import { type Language, LANGUAGES } from "./watch-trial/programs.ts";
 
 const [STORE_MB, NODE_MEMORY_MB, NODE_DISK_MB] = LONG ? [1_000, 128, 256] : [18, 4, 4];
 const MAX_CLIENT_GROWTH_MB = 100;
+const POD_MIB = 512;
 const COUNT = STORE_MB * ITEMS_PER_MB;
+
+/** Node.js lets its garbage grow with the memory that it may use: beyond the bound, on a large machine without a limit. */
+async function startInPod(language: Language, url: string): Promise<BulkDriver> {
+  const limit = new MemoryLimit(POD_MIB);
+  atEnd(() => limit[Symbol.dispose]());
+  const command = [...limit.prefix, ...(await BULK_DRIVERS[language]())];
+  return await BulkDriver.start(language, url, command);
+}
 
 /** Writes a store through the address, and reads it. `between` is called after the writing. */
 async function checkStore(
@@ -23,7 +34,7 @@ async function checkStore(
   nodes: readonly Node[],
   between?: () => void,
 ): Promise<void> {
-  const driver = await BulkDriver.start(language, url);
+  const driver = await (LONG ? startInPod(language, url) : BulkDriver.start(language, url));
   await driver.call("Open", { store: "trial" });
   const client = new MemoryPeak(driver);
   const nodePeaks = nodes.map((node) => new MemoryPeak(node));

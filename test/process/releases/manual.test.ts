@@ -15,6 +15,7 @@ import { ROOT } from "../../repo/docs/manual.ts";
 const TIMEOUT_MS = 600_000;
 /** Programs that need further packages. */
 const LEFT_OUT = /^examples\/(documents|frameworks|protocol|subscriptions|tic-tac-toe)\//;
+const DJANGO_PROJECT = "examples/django/";
 const EXAMPLES = LAST_RELEASE.files("examples").filter((path) => !LEFT_OUT.test(path));
 
 /** The guide's tests. In the short form only those of alarms, which use both an offline actor and a node. */
@@ -63,14 +64,17 @@ test(
   TIMEOUT_MS,
 );
 
+/** Other programs import the auction by its file's name, and the Django project's files import each other. */
+function moduleOf(path: string): string {
+  if (path.startsWith(DJANGO_PROJECT)) return path.slice(DJANGO_PROJECT.length);
+  return path.endsWith("/auction.py") ? basename(path) : path.replace(/[/-]/g, "_");
+}
+
 // In CI, released-names.test.ts compares the names of these two clients.
 if (LONG) {
   test(
     "the released programs in Python pass mypy --strict",
     async () => {
-      // Other programs import the auction by its file's name.
-      const moduleOf = (path: string) =>
-        path.endsWith("/auction.py") ? basename(path) : path.replace(/[/-]/g, "_");
       const programs = programsWith(".py").map(([path, source]) => [moduleOf(path), source]);
       expect(await mypyProblems(Object.fromEntries(programs))).toEqual([]);
     },

@@ -61,6 +61,33 @@ result = echo.get_result("${printed.trim()}"); until(lambda: status_of(result) =
   },
 );
 
+shopTest(
+  "a worker refuses more than 64 queues and backends, and its advice works",
+  async (shop) => {
+    const addQueues = (count: number) =>
+      shop.append(
+        "mysite/settings.py",
+        `TASKS["default"]["QUEUES"] = ["default", "mail", *(f"q{n}" for n in range(${count}))]\n`,
+      );
+    const runTask = () =>
+      shop.shell(`from shop.tasks import echo; from shop.waits import status_of, until
+result = echo.using(queue_name="q57").enqueue(); until(lambda: status_of(result) == "SUCCESSFUL")`);
+    await shop.startNode(undefined, "tasks/,holds/");
+    await addQueues(58); // beside three backends and three queues
+    const worker = await startTaskWorker(shop);
+    await runTask();
+    expect(await stop(worker)).toBe(0);
+
+    await addQueues(59);
+    expect(await shop.run(commandOf("worker"), 1)).toContain(
+      'TASKS has 65 queues and backends, and the limit is 64: once their tasks have run, set "QUEUES" to []',
+    );
+    await shop.append("mysite/settings.py", 'TASKS["default"]["QUEUES"] = []\n');
+    await startTaskWorker(shop);
+    await runTask();
+  },
+);
+
 shopTest("a worker on another database than the nodes' takes no task", async (shop) => {
   await shop.startNode(undefined, "tasks/,holds/");
   const id = (await shop.shell("from shop.tasks import echo; print(echo.enqueue().id)")).trim();

@@ -33,7 +33,9 @@ export function describeClientPairs(declareTests: (pair: ClientPair) => void): v
         const command = nodes === "released" ? [await release.binary()] : PROGRAM;
         const program = command.map((word) => `"${word}"`).join(" ");
         await mkdir(join(released, "dist"));
-        await writeFile(binary, `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
+        // The variable is a step of "Upgrading".
+        const script = `#!/bin/sh\nHEDGEROW_DEMO_REPLIES=true exec ${program} "$@"\n`;
+        await writeFile(binary, script, { mode: 0o755 });
         return { released, clientRoot: roots[client], binary };
       }
 

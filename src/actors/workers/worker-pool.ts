@@ -141,7 +141,7 @@ export class WorkerPool {
     const worker = isFree(preferred) ? preferred : this.workers.values().find(isFree);
     if (worker === undefined) return null;
     this.#admittedAt.set(kindOf(call), this.clock.now());
-    const free = worker.slots.take(call);
+    const free = worker.slots.take(call, call.key);
     if (call.asAttempt?.isDeciding !== true) return { worker, free };
     this.#reservations.set(worker, { attemptsUntil: Infinity, messagesUntil: 0 });
     const end = () => {

@@ -32,13 +32,14 @@ export function kindOf({ step: { prefix, isAlarm, isQueued } }: SlotRequest): st
   return `${kind} ${prefix}`;
 }
 
-/** Counts the steps that run in one worker, for all owners together. A step with a slot begins there at once. */
+/** Counts the steps that run in one worker, for all owners together. A step with a slot never waits there for another key. */
 export class WorkerSlots {
   /** The limit of threads that the worker's prefixes share; Infinity if it has none. */
   readonly threads: number;
   /** The handlers that still run for the worker's earlier attachments, as after its home's stop. */
   #earlierByKind: Readonly<Record<string, number>> = {};
   #earlier = 0;
+  readonly #stepsBySlot = new NamedCounts();
   readonly #byKind = new NamedCounts();
   /** These two count only attempts. */
   readonly #byPrefix = new NamedCounts();
@@ -87,9 +88,16 @@ export class WorkerSlots {
     }
   }
 
-  /** Returns the function that frees the slot. */
-  take(request: SlotRequest): () => void {
-    const count = (change: number) => {
+  /**
+   * Returns the function that frees the slot. After a move, a step may wait in the worker behind its key's hung handler.
+   * If both need the same slot they share it, since the worker runs one handler of a key at a time.
+   */
+  take(request: SlotRequest, key: string): () => void {
+    const slot = `${kindOf(request)} ${request.asAttempt?.name} ${key}`;
+    const count = (change: 1 | -1) => {
+      const wasTaken = this.#stepsBySlot.of(slot) > 0;
+      this.#stepsBySlot.add(slot, change);
+      if (wasTaken && this.#stepsBySlot.of(slot) > 0) return;
       this.#countThread(request, change);
       if (request.asAttempt === undefined) return;
       this.#attempts += change;

@@ -7,7 +7,7 @@ import { textOf } from "../../../src/portable/messages/message-data.ts";
 import { stepRunnerOf } from "../../kit/step-runner.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedWorker } from "../workers/simulated-worker.ts";
-import { WorkerStory } from "../workers/worker-story.ts";
+import { serverOf, WorkerStory } from "../workers/worker-story.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { PREFIX } from "./step-story.ts";
 
@@ -114,6 +114,33 @@ test("if calls hang in all threads of the only worker, its reserve runs the due 
   story.until("the alarm fires", 1_500, () => story.countOf("remind") === 1);
   expect(story.countOf("call hang")).toBe(8);
 });
+
+test.each([
+  ["hang", "call hang", 8],
+  ["charge", "charge", 6],
+])(
+  "after its key has moved, a step that waits behind its own hung handler takes no second slot (%s)",
+  (message, handler, limit) => {
+    const story = new ShopStory({ nodes: 2 });
+    const [home, owner] = story.leaderFirst();
+    story.add({ threads: 8 }, home);
+    const keys = story.keysOf(owner, 2, `${PREFIX}moved-`);
+    const callKeys = () =>
+      Promise.allSettled(
+        keys.map((key) => story.start(key, message, { from: home, timeoutMs: 600_000 })),
+      );
+    void callKeys();
+    story.until("both handlers hang", 1_000, () => story.countOf(handler) === 2);
+    story.cluster.stop(owner);
+    story.pass(10_000);
+    void callKeys();
+    story.pass(1_000);
+    expect(serverOf(home).home.all().next().value?.open.steps).toBe(4);
+    void story.callNew(limit, message);
+    story.pass(3_000);
+    expect(story.countOf(handler)).toBe(limit);
+  },
+);
 
 test.each([
   ["a worker", 1],

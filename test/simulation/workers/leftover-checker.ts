@@ -118,7 +118,7 @@ function takenSlotsOf({ slots, attachment: { stateHandlers } }: Worker): number 
   const taken = stateHandlers.prefixes.map((prefix) => {
     const frees: (() => void)[] = [];
     const alarm = { step: { prefix, isAlarm: true }, asAttempt: {} };
-    while (slots.hasFree(alarm)) frees.push(slots.take(alarm));
+    while (slots.hasFree(alarm)) frees.push(slots.take(alarm, `probe ${frees.length}`));
     for (const free of frees) free();
     return (stateHandlers.maxConcurrentAlarms(prefix) ?? MAX_CONCURRENT_ALARMS) - frees.length;
   });

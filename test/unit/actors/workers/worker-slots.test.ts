@@ -19,7 +19,7 @@ test.each([
   for (let round = 0; round < 300; round++) {
     for (const step of steps) {
       if (!workerSlots.hasFree(step)) continue;
-      workerSlots.take(step);
+      workerSlots.take(step, `${taken}`);
       taken++;
     }
   }
@@ -35,7 +35,7 @@ function slotsWith(
   slots.setEarlierHandlers(earlier);
   return (request) => {
     let taken = 0;
-    for (; slots.hasFree(request); taken++) slots.take(request);
+    for (; slots.hasFree(request); taken++) slots.take(request, `${taken}`);
     return taken;
   };
 }
@@ -74,10 +74,29 @@ test("a prefix without a limit of threads neither waits for those of other prefi
     const slots = new WorkerSlots(new ProcessStateHandlers(handlers));
     return prefixes.map((prefix) => {
       let taken = 0;
-      for (const step = alarm(prefix, "x"); slots.hasFree(step); taken++) slots.take(step);
+      for (const step = alarm(prefix, "x"); slots.hasFree(step); taken++)
+        slots.take(step, `${taken}`);
       return taken;
     });
   };
   expect(fill("a/", "tasks/")).toEqual([6, 172]);
   expect(fill("tasks/", "a/")).toEqual([172, 6]);
+});
+
+test("two steps of one key share a slot until both have ended, unless their names differ", () => {
+  const handler = create(StateHandlerSchema, { prefix: "a/", maxThreads: 8 });
+  const slots = new WorkerSlots(new ProcessStateHandlers([handler]));
+  const freeThreads = () => {
+    const frees = [];
+    while (slots.hasFree(message("a/"))) frees.push(slots.take(message("a/"), `${frees.length}`));
+    for (const free of frees) free();
+    return frees.length;
+  };
+  const frees = ["charge", "charge", "remind"].map((name) => slots.take(alarm("a/", name), "a/1"));
+  const left = [freeThreads()];
+  for (const free of frees) {
+    free();
+    left.push(freeThreads());
+  }
+  expect(left).toEqual([6, 6, 7, 8]);
 });

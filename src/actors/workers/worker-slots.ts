@@ -39,7 +39,8 @@ export class WorkerSlots {
   /** The handlers that still run for the worker's earlier attachments, as after its home's stop. */
   #earlierByKind: Readonly<Record<string, number>> = {};
   #earlier = 0;
-  readonly #stepsBySlot = new NamedCounts();
+  /** The numbers of steps that share a slot, or its name. */
+  readonly #sharers = new NamedCounts();
   readonly #byKind = new NamedCounts();
   /** These two count only attempts. */
   readonly #byPrefix = new NamedCounts();
@@ -90,20 +91,21 @@ export class WorkerSlots {
 
   /**
    * Returns the function that frees the slot. After a move, a step may wait in the worker behind its key's hung handler.
-   * If both need the same slot they share it, since the worker runs one handler of a key at a time.
+   * If both are of one kind they share a slot, since the worker runs one handler of a key at a time.
    */
   take(request: SlotRequest, key: string): () => void {
-    const slot = `${kindOf(request)} ${request.asAttempt?.name} ${key}`;
+    const kind = kindOf(request);
+    const name = request.asAttempt && nameOf(request);
     const count = (change: 1 | -1) => {
-      const wasTaken = this.#stepsBySlot.of(slot) > 0;
-      this.#stepsBySlot.add(slot, change);
-      if (wasTaken && this.#stepsBySlot.of(slot) > 0) return;
+      // Two owners may give the same alarm different names, so its name is shared apart from its slot.
+      if (name !== undefined && this.#share(`name ${kind} ${name} ${key}`, change))
+        this.#byName.add(name, change);
+      if (!this.#share(`${kind} ${key}`, change)) return;
       this.#countThread(request, change);
       if (request.asAttempt === undefined) return;
       this.#attempts += change;
       if (this.#sharesThreads(request)) this.#threadAttempts += change;
       this.#byPrefix.add(request.step.prefix, change);
-      this.#byName.add(nameOf(request), change);
     };
     count(1);
     return () => count(-1);
@@ -122,6 +124,12 @@ export class WorkerSlots {
       this.#spares.delete(name);
       this.#countThread(request, -1);
     };
+  }
+
+  /** Adds or removes a step that shares `what`. Returns whether it is the first to come, or the last to leave. */
+  #share(what: string, change: 1 | -1): boolean {
+    this.#sharers.add(what, change);
+    return this.#sharers.of(what) === (change === 1 ? 1 : 0);
   }
 
   #reachedLimit(request: SlotRequest): SlotLimit | null {

@@ -135,7 +135,7 @@ test.each([
     story.pass(10_000);
     void callKeys();
     story.pass(1_000);
-    expect(serverOf(home).home.all().next().value?.open.steps).toBe(4);
+    expect([...serverOf(home).home.all()].map(({ open }) => open.steps)).toEqual([4]);
     void story.callNew(limit, message);
     story.pass(3_000);
     expect(story.countOf(handler)).toBe(limit);

@@ -144,8 +144,9 @@ export function keepSlots(): Disposable {
   return spyOn(WorkerSlots.prototype, "take").mockImplementation(function (
     this: WorkerSlots,
     request,
+    key,
   ) {
-    const free = take.call(this, request);
+    const free = take.call(this, request, key);
     return request.step.isAlarm === true ? () => {} : free;
   });
 }

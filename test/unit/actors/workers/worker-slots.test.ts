@@ -83,20 +83,25 @@ test("a prefix without a limit of threads neither waits for those of other prefi
   expect(fill("tasks/", "a/")).toEqual([172, 6]);
 });
 
-test("two steps of one key share a slot until both have ended, unless their names differ", () => {
+test.each([
+  ["threads", message("a/"), [6, 6, 6, 7, 8]],
+  ["slots of a name", alarm("a/", "charge"), [4, 4, 5, 5, 6]],
+])("a key's steps of one kind share their %s until all have ended", (_, probe, expected) => {
   const handler = create(StateHandlerSchema, { prefix: "a/", maxThreads: 8 });
   const slots = new WorkerSlots(new ProcessStateHandlers([handler]));
-  const freeThreads = () => {
+  const countFree = () => {
     const frees = [];
-    while (slots.hasFree(message("a/"))) frees.push(slots.take(message("a/"), `${frees.length}`));
+    while (slots.hasFree(probe)) frees.push(slots.take(probe, `a/other-${frees.length}`));
     for (const free of frees) free();
     return frees.length;
   };
-  const frees = ["charge", "charge", "remind"].map((name) => slots.take(alarm("a/", name), "a/1"));
-  const left = [freeThreads()];
+  const queued = { step: { prefix: "a/", isQueued: true }, asAttempt: {} };
+  const steps = [alarm("a/", "charge"), alarm("a/", "charge"), queued, alarm("a/", "remind")];
+  const frees = steps.map((step) => slots.take(step, "a/1"));
+  const left = [countFree()];
   for (const free of frees) {
     free();
-    left.push(freeThreads());
+    left.push(countFree());
   }
-  expect(left).toEqual([6, 6, 7, 8]);
+  expect(left).toEqual(expected);
 });

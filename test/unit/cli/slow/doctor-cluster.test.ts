@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
+import { SILENT_FIX } from "../../../../src/actors/admin/step-problems.ts";
 import { NODE_COMMANDS } from "../../../../src/cli/dev/node-commands.ts";
 import { checkCluster } from "../../../../src/cli/doctor/cluster.ts";
 import {
@@ -110,7 +111,7 @@ describeTimed("silent members", () => {
     await untilMembers(url, 3);
     last.child.kill("SIGSTOP");
     expect((await doctor(url)).failures).toContain(
-      `members: no node reaches ${third}: check that it runs, and its log`,
+      `members: the node ${third} is silent: ${SILENT_FIX}`,
     );
     last.child.kill("SIGCONT");
     await untilMembers(url, 3);

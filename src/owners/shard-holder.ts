@@ -108,7 +108,8 @@ export class ShardHolder {
   #offered: ShardToken[] = [];
   /** Releases for other nodes that wait for their transaction. */
   #releases: { readonly shards: readonly ShardToken[]; readonly done: () => void }[] = [];
-  readonly #asked = new Set<string>();
+  /** The open requests for shards, by the asked node. `isOutdated`: this node now wants a further shard of that node. */
+  readonly #asked = new Map<string, { readonly shards: Set<number>; isOutdated: boolean }>();
   readonly #reachability: Reachability;
   #self: Omit<Participant, "missing">;
   #workers: WorkerSessions | null = null;
@@ -544,8 +545,11 @@ export class ShardHolder {
    * later.
    */
   async #ask(address: string, shards: readonly ShardToken[]): Promise<void> {
-    if (address === "" || this.#asked.has(address)) return;
-    this.#asked.add(address);
+    const open = this.#asked.get(address);
+    if (open !== undefined) open.isOutdated ||= shards.some(({ shard }) => !open.shards.has(shard));
+    if (address === "" || open !== undefined) return;
+    const request = { shards: new Set(shards.map(({ shard }) => shard)), isOutdated: false };
+    this.#asked.set(address, request);
     try {
       const released = await this.options.ask(address, shards, { timeoutMs: ASK_TIMEOUT_MS });
       this.#offered.push(...released);
@@ -556,6 +560,7 @@ export class ShardHolder {
       this.options.logger.debug("cannot get shards from another node", problem);
     } finally {
       this.#asked.delete(address);
+      if (request.isOutdated) this.#checkNow();
     }
   }
 

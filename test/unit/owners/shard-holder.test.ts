@@ -162,3 +162,18 @@ test("a node that resumes after it has lost its shards has them again within 300
     world.expectSettled();
   }
 });
+
+test("a shard whose former work ends during the node's request for others follows them at once", () => {
+  for (let workMs = 0; workMs <= 200; workMs += 40) {
+    const { world, nodes } = settledWorld();
+    const before = world.shares();
+    const work = nodes[1].shardHolder.claims()[0]?.begin();
+    nodes[1].machine.pause();
+    world.run(8_000);
+    nodes[1].machine.resume();
+    world.run(workMs);
+    work?.[Symbol.dispose]();
+    world.run(400 - workMs);
+    expect({ workMs, ...world.shares() }).toEqual({ workMs, ...before });
+  }
+});

@@ -75,10 +75,20 @@ test("a step may leave the stored alarm only if it sets the same millisecond", (
       .ending(FAILED);
   expect(setAgain(91.5).check()).not.toContain("not together");
   expect(setAgain(90).check()).not.toContain("not together"); // set just before the commit
-  expect(setAgain(88).check()).toContain("not together");
+  expect(setAgain(87.8).check()).toContain("not together");
   expect(setAgain(92.5).check()).toContain("not together");
   expect(setAgain(80, { wallAt: 20, setBackMs: 50 }).check()).not.toContain("not together");
-  expect(setAgain(78, { wallAt: 20, setBackMs: 50 }).check()).toContain("not together");
+  expect(setAgain(77.8, { wallAt: 20, setBackMs: 50 }).check()).toContain("not together");
+});
+
+test("a fast clock may reach the stored alarm's millisecond before a slow commit", () => {
+  const setToNow = (commitAt: number) =>
+    armed()
+      .run("b!", 10, "a!", { verb: "set", message: "b", delayMs: 0 })
+      .commit(commitAt, { writer: "b!" })
+      .ending(FAILED);
+  expect(setToNow(96).check()).not.toContain("not together");
+  expect(setToNow(94).check()).toContain("not together");
 });
 
 test("an alarm that fires for the state after a direct deletion is a violation", () => {

@@ -27,6 +27,9 @@ const PROMISES = {
   "never rang": 46,
 } as const;
 
+/** An owner's clock may run this much faster than the history's time. */
+const MAX_CLOCK_RATE = 1.05;
+
 export type StepViolation = keyof typeof PROMISES;
 
 /** The alarm that the stored steps have left. */
@@ -161,7 +164,7 @@ class KeyChecker {
       const mayKeep = delayMs <= setBackMs && this.#alarmRow?.attempts !== undefined;
       // A step that sets the stored alarm's millisecond again has no change to write.
       // The owner adds the delay to its time between the handler's start and the commit.
-      const latestAt = wallAt + (commit.at - run.at) + 1 + delayMs;
+      const latestAt = wallAt + (commit.at - run.at) * MAX_CLOCK_RATE + 1 + delayMs;
       const { at = Number.NaN, attempts } = this.#alarmRow ?? {};
       const isUnchanged = attempts === undefined && at >= dueAt && at <= Math.ceil(latestAt);
       const storedAt = (mayKeep || isUnchanged ? this.#alarmRow : commit.alarm)?.at;

@@ -58,6 +58,7 @@ test.each([1, 2])("run %d with operators breaks no promise, and meets running at
 test.each([
   ["writes back stale alarms", broken.editStaleAlarms, /^49 doubled by an operator/],
   ["misses the named alarms", broken.editWithoutNamedRow, /^49 lost by an operator/],
+  ["makes waiting alarms due", broken.editAlarmsToNow, /^49 misfired/],
 ])("control: if an operator's change %s, the checkers find it", (_, breakRule, expected) => {
   using _broken = breakRule();
   expectFound([1], (seed) => runWithOperators(seed, SHORT_MS).violations, expected);

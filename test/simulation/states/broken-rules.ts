@@ -237,3 +237,13 @@ export function editStaleAlarms(): Disposable {
 export function editWithoutNamedRow(): Disposable {
   return changeSeenRows((_, rows) => ({ ...rows, named: undefined }));
 }
+
+/** An operator's change makes all of the key's named alarms due, also those that have had no attempt. */
+export function editAlarmsToNow(): Disposable {
+  return changeSeenRows((_, rows) => {
+    const { named } = rows;
+    if (!named?.value) return rows;
+    const due = named.value.entries().map(([name, alarm]) => [name, { ...alarm, at: 0 }] as const);
+    return { ...rows, named: { ...named, value: new Map(due) } };
+  });
+}

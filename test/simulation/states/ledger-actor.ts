@@ -32,7 +32,7 @@ export interface Ledger {
 }
 
 /** `work` delays the handlers of OPERATED_NAMES, so operators meet running attempts. */
-export function ledgerRunner(work: () => Promise<void>): KeyStateRunner {
+export function ledgerRunner(work: () => Promise<void>, hasOperators: boolean): KeyStateRunner {
   const fireOperated = (name: string) => async (ledger: Ledger, step: KeyStep<null>) => {
     await work();
     // A third of the attempts fail, and await a retry.
@@ -41,7 +41,11 @@ export function ledgerRunner(work: () => Promise<void>): KeyStateRunner {
   };
   const fire = (name: string) => (ledger: Ledger, step: KeyStep<null>) => {
     if (name === DOOMED_NAME) throw new Error(PLANNED_FAILURE);
-    if (!(step.time.getTime() >= (ledger.pending[name] ?? Number.NaN))) ledger.misfired.push(name);
+    const dueAt = ledger.pending[name];
+    // An operator's retry runs at once, even on a clock that was set back after the first attempt.
+    const mayBeEarly = hasOperators && step.attempt > 1;
+    if (dueAt === undefined || (step.time.getTime() < dueAt && !mayBeEarly))
+      ledger.misfired.push(name);
     delete ledger.pending[name];
     ledger.fired++;
   };

@@ -23,6 +23,8 @@ const OPERATED_MS = { handler: 200, last: 8_000 } as const;
 /** Milliseconds ahead that only a jumped clock explains. No pause between attempts is that long. */
 const JUMPED_MS = 1_800_000;
 
+type Callers = "calls" | "calls and operators";
+
 export interface LedgerRun {
   readonly seed: number;
   readonly violations: readonly string[];
@@ -45,23 +47,24 @@ interface SentCall extends LedgerCall {
 export function runLedgerSeed(
   seed: number,
   faultsMs = 20_000,
-  callers: "calls" | "calls and operators" = "calls",
+  callers: Callers = "calls",
 ): LedgerRun {
-  return runLedgers(new LedgerStory(seed, besideNodes(seed % 2 === 0)), seed, faultsMs, callers);
+  return runLedgers(besideNodes(seed % 2 === 0), seed, faultsMs, callers);
 }
 
 /** Like `runLedgerSeed`, but workers run the handlers. Operators take part in even seeds. */
 export function runLedgerSeedOnWorkers(seed: number, faultsMs = 20_000): LedgerRun {
   const callers = seed % 2 === 0 ? "calls and operators" : "calls";
-  return runLedgers(new LedgerStory(seed, ON_WORKERS), seed, faultsMs, callers);
+  return runLedgers(ON_WORKERS, seed, faultsMs, callers);
 }
 
 function runLedgers(
-  story: LedgerStory,
+  deployment: Deployment,
   seed: number,
   faultsMs: number,
-  callers: "calls" | "calls and operators",
+  callers: Callers,
 ): LedgerRun {
+  const story = new LedgerStory(seed, deployment, callers);
   const { cluster, service, calls } = story;
   const untilMs = story.now + faultsMs;
   void story.sendToEach(DOOMED_NAME, 1);
@@ -125,18 +128,19 @@ class LedgerStory extends Story {
   readonly service: Service;
   readonly #prng = this.cluster.prng.fork();
 
-  constructor(seed: number, { flags, hasProcesses, serviceOf }: Deployment) {
+  constructor(seed: number, { flags, hasProcesses, serviceOf }: Deployment, callers: Callers) {
     const work = () =>
       new Promise<void>(
         (resolve) => void this.cluster.scheduler.after(OPERATED_MS.handler, resolve),
       );
+    const newRunner = () => ledgerRunner(work, callers === "calls and operators");
     const configure = () => ({
       sharding: { shards: SHARDS, placement: "rendezvous" as const },
       statePrefixes: [PREFIX],
-      stepRunner: hasProcesses ? undefined : ledgerRunner(work),
+      stepRunner: hasProcesses ? undefined : newRunner(),
     });
     super({ generations: true, drift: true, ...flags, configure }, seed);
-    this.service = serviceOf(this.cluster, () => ledgerRunner(work));
+    this.service = serviceOf(this.cluster, newRunner);
     this.service.start();
   }
 

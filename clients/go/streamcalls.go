@@ -68,6 +68,10 @@ func (s *streamSide) takeUnsent(batch *batchBuilder) (isLast, ok bool) {
 
 // write repeats a request until the node accepts it. It returns false if no further request may follow.
 func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) bool {
+	firstBytes := firstMessageBytes(request.Messages)
+	if request.Sequence == 1 && firstBytes >= minOfferedBytes && !s.offer(ctx, firstBytes) {
+		return false
+	}
 	for {
 		response, err := call(ctx, s.client, s.pollPolicy(0), api.WriteStream, request)
 		switch {
@@ -80,18 +84,26 @@ func (s *streamSide) write(ctx context.Context, request *pb.WriteStreamRequest) 
 		case response.Accepted:
 			s.batchBytes.Store(response.BatchBytes)
 			return true
-		case response.Full && !s.offer(ctx, request.Messages):
+		case response.Full && !s.offer(ctx, firstBytes):
 			return false
 		}
 	}
 }
 
-// offer waits until the node can take the batch. It returns false if the stream is over.
-func (s *streamSide) offer(ctx context.Context, batch *pb.ByteBatch) bool {
-	request := &pb.ReadStreamRequest{Stream: s.id, OfferedBytes: proto.Uint32(1)}
+// minOfferedBytes is the size from which a side offers its first message before it sends it.
+const minOfferedBytes = 1 << 20
+
+// firstMessageBytes returns 0 for an empty batch.
+func firstMessageBytes(batch *pb.ByteBatch) uint32 {
 	if offsets := batch.GetOffsets(); len(offsets) > offsetBytes {
-		request.OfferedBytes = proto.Uint32(max(1, binary.LittleEndian.Uint32(offsets[offsetBytes:])))
+		return binary.LittleEndian.Uint32(offsets[offsetBytes:])
 	}
+	return 0
+}
+
+// offer waits until the node can take a batch whose first message has this size. It returns false if the stream is over.
+func (s *streamSide) offer(ctx context.Context, bytes uint32) bool {
+	request := &pb.ReadStreamRequest{Stream: s.id, OfferedBytes: proto.Uint32(max(1, bytes))}
 	for {
 		if response := s.read(ctx, request, 0); !response.GetFull() {
 			return response != nil

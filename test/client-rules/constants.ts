@@ -984,6 +984,14 @@ export const SHARED_CONSTANTS: Readonly<Record<string, readonly SharedConstant[]
       go: "streamPollTime",
     },
     {
+      what: "bytes from which a side of a stream offers its first message before it sends it",
+      count: 1_048_576,
+      why: "A busy node would read such a message only to drop it. For a smaller one the extra call costs too much.",
+      typescript: "outgoing-messages.ts MIN_OFFERED_BYTES",
+      python: "channel.py _MIN_OFFERED_BYTES",
+      go: "minOfferedBytes",
+    },
+    {
       what: "streams in one AwaitStreams",
       count: 100,
       why: "Each message to an idle stream makes the others' ids travel again.",

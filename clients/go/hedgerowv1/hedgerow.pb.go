@@ -4706,8 +4706,8 @@ type ReadStreamRequest struct {
 	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// With `sequence` 0: number of a response that you have, and which the node may drop.
 	Received *uint64 `protobuf:"varint,3,opt,name=received,proto3,oneof" json:"received,omitempty"`
-	// With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
-	// seconds until the node can take that batch.
+	// With `sequence` 0: size of the first message of a batch that is large or got `full`, at least 1. The call then
+	// waits up to 2 seconds until the node can take that batch.
 	OfferedBytes  *uint32 `protobuf:"varint,4,opt,name=offered_bytes,json=offeredBytes,proto3,oneof" json:"offered_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

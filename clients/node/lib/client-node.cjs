@@ -11969,6 +11969,8 @@ class ConditionVariable {
 }
 
 // src/client/streams/outgoing-messages.ts
+var MIN_OFFERED_BYTES = 1024 * 1024;
+
 class OutgoingMessages {
   options;
   #changed;
@@ -12069,6 +12071,8 @@ class OutgoingMessages {
     const messages = batch.toWire();
     const request = { stream, sequence: ++this.#sequence, messages, end, offers: true };
     this.#isEndDue = false;
+    if (request.sequence === 1n && firstBytesOf(messages) >= MIN_OFFERED_BYTES)
+      await this.#offer(firstBytesOf(messages));
     for (;; ) {
       const { accepted, closed, full, batchBytes } = await calls.call("writeStream", request, {
         signal
@@ -12080,7 +12084,7 @@ class OutgoingMessages {
       if (accepted || closed)
         return;
       if (full)
-        await this.#offer(new BatchItems(messages).at(0).length);
+        await this.#offer(firstBytesOf(messages));
     }
   }
   async #offer(bytes) {
@@ -12089,6 +12093,10 @@ class OutgoingMessages {
     while ((await calls.call("readStream", request, { signal })).full)
       ;
   }
+}
+function firstBytesOf(batch) {
+  const items = new BatchItems(batch);
+  return items.length > 0 ? items.at(0).length : 0;
 }
 
 // src/client/streams/stall-timer.ts

@@ -4676,8 +4676,8 @@ type ReadStreamRequest = Message<"hedgerow.v1.ReadStreamRequest"> & {
      */
     received?: bigint | undefined;
     /**
-     * With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
-     * seconds until the node can take that batch.
+     * With `sequence` 0: size of the first message of a batch that is large or got `full`, at least 1. The call then
+     * waits up to 2 seconds until the node can take that batch.
      *
      * @generated from field: optional uint32 offered_bytes = 4;
      */

@@ -1,9 +1,12 @@
 import type { StreamInput } from "../../api/messages.ts";
 import { ConditionVariable } from "../../concurrency/condition-variable.ts";
-import { BatchBuilder, BatchItems } from "../../rpc/byte-batch.ts";
+import { BatchBuilder, BatchItems, type WireBatch } from "../../rpc/byte-batch.ts";
 import { itemBytesOf } from "../items/item-bytes.ts";
 import { ItemPacer } from "../items/item-pacer.ts";
 import type { StreamAccess } from "./stream-access.ts";
+
+/** From this size on, a side offers its first message before it sends it. */
+const MIN_OFFERED_BYTES = 1024 * 1024;
 
 export interface OutgoingMessagesOptions {
   readonly access: StreamAccess;
@@ -138,6 +141,8 @@ export class OutgoingMessages {
     const messages = batch.toWire();
     const request = { stream, sequence: ++this.#sequence, messages, end, offers: true };
     this.#isEndDue = false;
+    if (request.sequence === 1n && firstBytesOf(messages) >= MIN_OFFERED_BYTES)
+      await this.#offer(firstBytesOf(messages));
     for (;;) {
       const { accepted, closed, full, batchBytes } = await calls.call("writeStream", request, {
         signal,
@@ -145,7 +150,7 @@ export class OutgoingMessages {
       if (closed) this.stop();
       if (accepted) this.#batchBytes = batchBytes;
       if (accepted || closed) return;
-      if (full) await this.#offer(new BatchItems(messages).at(0).length);
+      if (full) await this.#offer(firstBytesOf(messages));
     }
   }
 
@@ -155,4 +160,10 @@ export class OutgoingMessages {
     const request = { stream, offeredBytes: Math.max(1, bytes) };
     while ((await calls.call("readStream", request, { signal })).full);
   }
+}
+
+/** The size of the batch's first message; 0 for an empty batch. */
+function firstBytesOf(batch: WireBatch): number {
+  const items = new BatchItems(batch);
+  return items.length > 0 ? items.at(0).length : 0;
 }

@@ -120,6 +120,18 @@ export const WAITING_STREAMS: readonly Case[] = [
     ],
   },
   {
+    name: "a first message of 1 MiB is offered before it is sent, and a later one is sent at once",
+    steps: [
+      [...sending(`a:1048576 sleep:10 b:1048576 ${IDLE}`), read(1)],
+      [offer(1_048_576, FULL), offer(1_048_576, DONE), write(1, "a:1048576")],
+      [write(2, "b:1048576"), ...ENDS],
+    ],
+  },
+  {
+    name: "a first message below 1 MiB is sent at once",
+    steps: [[...sending(`a:1048575 ${IDLE}`), read(1), write(1, "a:1048575"), ...ENDS]],
+  },
+  {
     name: "batches follow the size that the node advises",
     steps: [
       [...sending(`a sleep:10 b:4000 sleep:10 c:4000 d:4000 e:4000 ${IDLE}`), read(1)],

@@ -80,7 +80,7 @@ function endlessInput() {
   const seen = { isLeft: false };
   function* input() {
     try {
-      for (;;) yield new Uint8Array(MIB);
+      for (;;) yield new Uint8Array(MIB - 1);
     } finally {
       seen.isLeft = true;
     }

@@ -28,6 +28,8 @@ _MAX_UNREAD_REPLIES, _MAX_UNREAD_MESSAGES = 16 * 1024 * 1024, 1024 * 1024
 """Bytes at which a sender and a handler stop reading. A sender may send everything before it reads."""
 _PART_BYTES = 64
 """The memory of a part besides its batch."""
+_MIN_OFFERED_BYTES = 1024 * 1024
+"""From this size on, a side offers its first message before it sends it."""
 _KEEP_ALIVE_INTERVAL = 2
 """Seconds between the calls of a sender that does not read. A node ends a stream after 10 s without a call."""
 _FIRST_READ_TIMEOUT, _NEXT_READ_TIMEOUT = 2, 30
@@ -39,6 +41,11 @@ _KEPT_CODES = ("not_supported", "unauthenticated", "forbidden", "too_large", "in
 
 _warned_at = WeakKeyDictionary[Calls, float]()
 """The time of each client's last warning of a late message."""
+
+
+def _first_bytes_of(batch: pb.ByteBatch) -> int:
+    """The size of the batch's first message; 0 for an empty batch."""
+    return max(offsets_of(batch)[1:2], default=0)
 
 
 def messages_of(part: pb.StreamPart) -> Iterator[bytes]:
@@ -157,6 +164,8 @@ class Channel[Item]:
             request = pb.WriteStreamRequest(
                 stream=self._id, sequence=sequence, messages=batch, end=is_last and self._is_sender, offers=True
             )
+            if sequence == 1 and _first_bytes_of(batch) >= _MIN_OFFERED_BYTES:
+                await self._offer(batch)
             while length or request.end:
                 response = await self._call(Service.write_stream, request)
                 if response.closed:
@@ -172,7 +181,7 @@ class Channel[Item]:
 
     async def _offer(self, batch: pb.ByteBatch) -> None:
         """Waits until the node can take the batch."""
-        request = pb.ReadStreamRequest(stream=self._id, offered_bytes=max([1, *offsets_of(batch)[1:2]]))
+        request = pb.ReadStreamRequest(stream=self._id, offered_bytes=max(1, _first_bytes_of(batch)))
         while (await self._call(Service.read_stream, request)).full:
             pass
 

@@ -3277,8 +3277,8 @@ class ReadStreamRequest(Message[_ReadStreamRequestFields]):
             optional uint64 received = 3;
             ```
         offered_bytes:
-            With `sequence` 0: size of the first message of a batch that got `full`, at least 1. The call then waits up to 2
-            seconds until the node can take that batch.
+            With `sequence` 0: size of the first message of a batch that is large or got `full`, at least 1. The call then
+            waits up to 2 seconds until the node can take that batch.
 
             ```proto
             optional uint32 offered_bytes = 4;

@@ -172,9 +172,10 @@ export class KeyQueues {
     return this.#beginTurn(message, this.#queues.get(message.key)?.backlog ?? null);
   }
 
-  /** Whether the step of a call with this id is at its handler, or in its commit. */
-  isRunning(key: string, id: string): boolean {
+  /** Whether a call with this id waits for the key, or its step is at its handler or in its commit. */
+  isUnderWay(key: string, id: string): boolean {
     const queue = this.#queues.get(key);
+    if (queue?.backlog?.waiters.hasId(id)) return true;
     if (queue === undefined || !hasId(queue, id)) return false;
     return queue.stage === "commit" || (queue.stage === "handler" && !this.explainWait(key));
   }
@@ -263,7 +264,7 @@ export class KeyQueues {
         queue.work = work;
       },
       waitingCalls: () => (queue.backlog?.waiters.size ? frontCalls(queue) : NO_CALLS),
-      hasWaitingId: (id) => waitersOf(queue).some(({ message }) => message.callId?.id === id),
+      hasWaitingId: (id) => queue.backlog?.waiters.hasId(id) ?? false,
       waitingMessages: () => queue.backlog?.waiters.size ?? 0,
       waitingDepth: () =>
         waitersOf(queue).reduce((max, each) => Math.max(max, each.message.callers.length), 0),

@@ -54,9 +54,9 @@ export function lateTurnError(cause: LongQueue, restMs: number): HedgerowError {
   return notStartedError("overloaded", explainDelay(cause), Math.ceil(restMs) + CALLER_MARGIN_MS);
 }
 
-/** Replaces an error that says that nothing was done, while the step of an earlier call with the id runs. */
+/** Replaces an error that says that nothing was done, while another call with the id waits or runs. */
 export function runningIdError(key: string, id: string): HedgerowError {
-  const problem = `an earlier call of ${JSON.stringify(key)} with the id ${JSON.stringify(id)} still runs, and may be stored`;
+  const problem = `another call of ${JSON.stringify(key)} with the id ${JSON.stringify(id)} still waits or runs, and may be stored`;
   return notDoneError(`${problem}: call again with the same id`);
 }
 

@@ -1,9 +1,17 @@
-/** The waiters of one key, in FIFO order. It counts them by method, so judging a new call needs no scan. */
-export class WaiterQueue<Waiter extends { readonly method: string | null }> {
+import type { CalledMessage } from "./callers.ts";
+
+interface CountedWaiter {
+  readonly method: string | null;
+  readonly message: Pick<CalledMessage, "callId">;
+}
+
+/** The waiters of one key, in FIFO order. It counts them by method and by id, so judging a new call needs no scan. */
+export class WaiterQueue<Waiter extends CountedWaiter> {
   /** The ids of the calls that have joined the running chain. Such a call may run although its sender has left. */
   readonly joinedIds = new Set<string>();
   #waiters = new Set<Waiter>();
-  readonly #counts = new Map<string | null, number>();
+  readonly #methodCounts = new Map<string | null, number>();
+  readonly #idCounts = new Map<string, number>();
 
   get size(): number {
     return this.#waiters.size;
@@ -11,7 +19,12 @@ export class WaiterQueue<Waiter extends { readonly method: string | null }> {
 
   /** Number of the waiting calls of this method. */
   countOf(method: string): number {
-    return this.#counts.get(method) ?? 0;
+    return this.#methodCounts.get(method) ?? 0;
+  }
+
+  /** Whether a call with this id waits. */
+  hasId(id: string): boolean {
+    return this.#idCounts.has(id);
   }
 
   has(waiter: Waiter): boolean {
@@ -35,9 +48,14 @@ export class WaiterQueue<Waiter extends { readonly method: string | null }> {
     return this.#waiters.values();
   }
 
-  #count({ method }: Waiter, change: 1 | -1): void {
-    const count = (this.#counts.get(method) ?? 0) + change;
-    if (count === 0) this.#counts.delete(method);
-    else this.#counts.set(method, count);
+  #count({ method, message: { callId } }: Waiter, change: 1 | -1): void {
+    changeCount(this.#methodCounts, method, change);
+    if (callId !== undefined) changeCount(this.#idCounts, callId.id, change);
   }
+}
+
+function changeCount<Key>(counts: Map<Key, number>, key: Key, change: 1 | -1): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
 }

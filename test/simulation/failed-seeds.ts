@@ -9,7 +9,7 @@ export const FAILED_SEEDS = {
   calmChains: [],
   chainFloods: [],
   chainKills: [],
-  chains: [],
+  chains: [114456764],
   cluster: [354869070, 354869098, 354869109],
   erasedActors: [],
   erasure: [318885411, 809110910],

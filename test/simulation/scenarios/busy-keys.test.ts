@@ -215,6 +215,16 @@ test("a retry of a stored call gets its reply or rejection from a key that refus
   expect([ends, story.now - sentAt < 100]).toEqual([["1", "rejected", "overloaded"], true]);
 });
 
+test("a retry is not told that nothing was done while an earlier call with its id waits", () => {
+  const story = slowStory(300);
+  for (let i = 0; i < 30; i++) void story.start("move", { timeoutMs: 60_000 });
+  story.pass(100);
+  const first = sendWithId(story, 60_000);
+  story.pass(2_000);
+  const others = ["one", "new"].map((id) => sendWithId(story, TIMEOUT_MS, id));
+  expect(story.value(Promise.all([first, ...others]))).toEqual(["31", "timeout", "overloaded"]);
+});
+
 test("a sender whose own limit refuses a key's calls still gets the reply of a stored one", () => {
   const story = slowStory(20);
   expect(story.value(sendWithId(story, TIMEOUT_MS))).toBe("1");

@@ -36,8 +36,6 @@ interface Hold {
 /** Delivers each publisher's requests in the order of their sequence, from whichever ring they come. */
 export class PublisherOrder {
   readonly #delivered = new RecentMap<string, Delivered>(MAX_PUBLISHERS);
-  /** For each publisher, the sequence of a request that is older than its ring's stream. Lower ones precede every confirmation. */
-  readonly #beforeStream = new RecentMap<string, number>(MAX_PUBLISHERS);
   readonly #holds = new Map<string, Hold>();
   #heldBytes = 0;
   #joinedAt = Number.NEGATIVE_INFINITY;
@@ -76,8 +74,6 @@ export class PublisherOrder {
 
   /** Takes a request as delivered, so its successor need not wait, and a late predecessor causes a gap. */
   skipTo(publisher: string, sequence: number): void {
-    // A resumed subscriber also needs the requests from before the streams.
-    this.#beforeStream.delete(publisher);
     if (sequence <= (this.#delivered.get(publisher)?.sequence ?? 0)) return;
     // The node that knew this sequence may have skipped its successor, which is then not missing.
     this.#delivered.set(publisher, { sequence, at: Number.NEGATIVE_INFINITY });
@@ -97,18 +93,13 @@ export class PublisherOrder {
     return !continues && sequence > (this.#delivered.get(publisher)?.sequence ?? 0) + 1;
   }
 
-  /** Drops a request whose successor was delivered. That is a gap, unless the request is older than the subscriptions. */
-  #deliver({ publisher, sequence, continues, messages }: Publication): void {
-    const last = this.#delivered.get(publisher)?.sequence ?? 0;
-    if (sequence <= last) {
-      if (sequence < (this.#beforeStream.get(publisher) ?? 0)) return;
+  /** Drops a request whose successor was delivered. */
+  #deliver({ publisher, sequence, messages }: Publication): void {
+    if (sequence <= (this.#delivered.get(publisher)?.sequence ?? 0)) {
       this.subscribers.reportGap("order", new Set(messages.map(({ topic }) => topic)));
       return;
     }
-    const at = this.clock.now();
-    if (continues && sequence > last + 1 && at < this.settledAt)
-      this.#beforeStream.set(publisher, sequence - 1);
-    this.#delivered.set(publisher, { sequence, at });
+    this.#delivered.set(publisher, { sequence, at: this.clock.now() });
     this.subscribers.deliver(messages);
   }
 

@@ -29,7 +29,7 @@ export const FAILED_SEEDS = {
   states: [1453970575, 1453970613, 2121499092, 712753241],
   troubledAlarms: [],
   topicHandOvers: [],
-  topicRestarts: [],
+  topicRestarts: [114456792],
   topics: [],
   workerBacklogs: [],
   workerLedgers: [],

@@ -104,13 +104,11 @@ test("a request between the openings of two streams is no gap", () => {
   expect(seen).toEqual(["3"]);
 });
 
-/** The subscriber's node has a stream of `b` that begins after request 2, and has delivered 3. Request 1 is still on its way from `a`. */
-function overtakenAtOpening() {
+test("a request that is overtaken while the streams open is a gap, and no silent loss", () => {
   const story = new TopicStory();
   const [a, b, c] = story.nodes;
-  story.subscribe(b);
-  const token = b.core.topics.issueResumeToken() as string;
   const { network, scheduler } = story.cluster;
+  // The stream of `b` begins after request 2, while request 1 is still on its way from `a`.
   story.cluster.pause(b);
   scheduler.after(20, () => {
     Object.assign(network.faults, { minDelayMs: 100, maxDelayMs: 100 });
@@ -123,28 +121,8 @@ function overtakenAtOpening() {
   });
   const { seen } = story.subscribe(c);
   publish(b, "3", { sequence: 3 });
-  story.pass(10);
-  return { story, c, seen, token };
-}
-
-test("a late request from before the opening of another stream is no gap", () => {
-  const { story, seen } = overtakenAtOpening();
   story.pass(1_000);
-  expect(seen).toEqual(["3"]);
-});
-
-test("if a proxy repeats a request from before a stream's opening, it is a gap", () => {
-  const { c, seen } = overtakenAtOpening();
-  publish(c, "2", { sequence: 2 });
   expect(seen).toEqual(["3", GAP]);
-});
-
-test("a resumed subscriber gets a late request from before a stream's opening, and a gap if it comes after the replay", () => {
-  const { story, c, token } = overtakenAtOpening();
-  const { seen } = story.subscribe(c, "room", token);
-  expect(seen).toEqual(["1", "2", "3"]);
-  publish(c, "1", { sequence: 1 });
-  expect(seen).toEqual(["1", "2", "3", GAP]);
 });
 
 test("a receiver forgets the oldest of too many publishers, which then has no gap", () => {

@@ -1,4 +1,4 @@
-import type { Published, Subscribed } from "./workload.ts";
+import type { Moment, Published, Subscribed } from "./workload.ts";
 
 /**
  * Maximum time from a message of a listed member to its delivery or its gap, among up to 10 nodes: a link's silence, and
@@ -8,6 +8,9 @@ export const REPORTED_WITHIN_MS = 8_000;
 
 /** Promised time until the gap for a member that is silent towards all nodes. */
 export const SILENT_MEMBER_GAP_MS = 4_000;
+
+/** Maximum milliseconds that a message needs from its ring to another node, without faults. */
+const TRANSIT_MS = 10;
 
 /** Promised time until the gap if only two of the nodes do not hear each other. */
 export function silentPairGapMs(nodes: number): number {
@@ -81,9 +84,21 @@ export function anyLosses(subscription: Subscribed, published: readonly Publishe
     .map(({ text, at }) => `${nameOf(subscription)} never got ${text} of ${at.toFixed(0)}`);
 }
 
+/** Whether the gap may stand for a message that was on its way at the confirmation. A node cannot tell that from a loss. */
+function isGapOfOpening(
+  { topic, confirmed }: Subscribed,
+  gap: Moment,
+  published: readonly Published[],
+): boolean {
+  return published.some(
+    (each) =>
+      each.topic === topic && each.step < (confirmed?.step ?? 0) && gap.at - each.at < TRANSIT_MS,
+  );
+}
+
 /** For runs without faults. */
-export function needlessGaps(subscription: Subscribed): string[] {
+export function needlessGaps(subscription: Subscribed, published: readonly Published[]): string[] {
   return subscription.elements
-    .filter(({ text }) => text === null)
+    .filter((each) => each.text === null && !isGapOfOpening(subscription, each, published))
     .map(({ at }) => `${nameOf(subscription)} got a gap at ${at.toFixed(0)} without a fault`);
 }

@@ -58,7 +58,10 @@ export function runTopicRestarts(seed: number): TopicRun {
     story.until("the node starts again", LEASE_MS, () => node.core.running);
   }
   story.pass(untilMs + REPORTED_WITHIN_MS + 1_000 - story.now);
-  return judge(workload, workload.subscriptions.flatMap(needlessGaps));
+  return judge(
+    workload,
+    workload.subscriptions.flatMap((each) => needlessGaps(each, workload.published)),
+  );
 }
 
 /**
@@ -99,7 +102,10 @@ export function runTopicHandOvers(seed: number): TopicRun {
   const { subscriptions, published } = workload;
   return judge(
     workload,
-    subscriptions.flatMap((each) => [...needlessGaps(each), ...anyLosses(each, published)]),
+    subscriptions.flatMap((each) => [
+      ...needlessGaps(each, published),
+      ...anyLosses(each, published),
+    ]),
   );
 }
 

@@ -134,8 +134,9 @@ export class KeyQueues {
     const queue = this.#queueOf(message.key);
     const { waiters, overload, running } = this.#admit(queue, message, operation.remainingMs());
     const method = methodOf(message);
-    // A retry of a running call only waits for its record.
-    const isRetry = message.callId !== undefined && hasId(queue, message.callId.id);
+    // A retry of a waiting or running call only waits for its record.
+    const { id } = message.callId ?? {};
+    const isRetry = id !== undefined && (hasId(queue, id) || waiters.hasId(id));
     if (chainable !== undefined && !isRetry)
       overload.checkArrival(method ?? "", running, operation.remainingMs());
     const ahead = position === "first" ? 1 : waiters.size + 1;
@@ -172,11 +173,15 @@ export class KeyQueues {
     return this.#beginTurn(message, this.#queues.get(message.key)?.backlog ?? null);
   }
 
-  /** Whether a call with this id waits for the key, or its step is at its handler or in its commit. */
-  isUnderWay(key: string, id: string): boolean {
+  /**
+   * Whether a call with this id may still be stored, so another must not get `refusal`. `unavailable` stays while that call's
+   * own step cannot start, since it names the cause.
+   */
+  isUnderWay(key: string, id: string, refusal: HedgerowError): boolean {
     const queue = this.#queues.get(key);
     if (queue?.backlog?.waiters.hasId(id)) return true;
     if (queue === undefined || !hasId(queue, id)) return false;
+    if (refusal.code === "overloaded") return true;
     return queue.stage === "commit" || (queue.stage === "handler" && !this.explainWait(key));
   }
 

@@ -2,7 +2,7 @@
 import { describe, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import type { Commit } from "../../../src/store/ports.ts";
+import type { Commit, Store } from "../../../src/store/ports.ts";
 import { expectFound } from "../control.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changed, changedStore, type StoreChanges } from "../world/changed-store.ts";
@@ -215,6 +215,26 @@ describe("with a database", () => {
   test("that commits nothing: puts do not work after recovery", () => {
     const commit = () => Promise.reject(new HedgerowError("store_failed", "the disk is full"));
     expectFound([1], runWithStore({ log: () => ({ commit }) }), /^a put after recovery: /);
+  });
+
+  test("that stops renewing sessions: no session is renewed after recovery", () => {
+    const run = (seed: number) => {
+      let renewals = 0;
+      const store = (real: Store): Store =>
+        changed(real, {
+          shards: (lockName) => {
+            const shards = real.shards(lockName);
+            return changed(shards, {
+              heartbeat: (session) =>
+                renewals++ < 30
+                  ? shards.heartbeat(session)
+                  : Promise.reject(new HedgerowError("unavailable", "the row is locked")),
+            });
+          },
+        });
+      return runWith({ store, faultsMs: 5 * SECONDS })(seed);
+    };
+    expectFound([5], run, /^a session is not renewed /);
   });
 
   test("that lets contenders ignore markers of the Go system at once", () => {

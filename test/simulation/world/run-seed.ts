@@ -38,6 +38,8 @@ const RECOVERY_MS = 15_000;
 const LEADS_AGAIN_MS = slowest(leaseTiming(LEASE_MS).takeoverAgeMs + LEASE_MS / 2);
 /** Additional time if a Go contender left a marker. */
 const PAST_MARKER_MS = slowest(leaseTiming(LEASE_MS).takeoverAgeMs);
+/** Maximum time until all nodes have renewed their sessions: a pending call times out, and its retry succeeds. */
+const RENEWED_MS = slowest(LEASE_MS + LEASE_MS / 2);
 
 /** Maximum time for which a permit is held after a promotion has lost its row: the old leader may still renew it. */
 const LOST_PERMIT_MS = slowest(LEASE_MS + permitTiming(LEASE_MS).leaseMs);
@@ -139,6 +141,11 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   }
   if (!scheduler.runUntilDone(faultsMs + RECOVERY_MS, () => isWhole(cluster))) {
     violations.push(`not whole ${RECOVERY_MS} ms after the last fault: ${describe(cluster)}`);
+  }
+  if (owners !== null) {
+    const isRenewed = () => cluster.nodes.every(hasRenewedSession);
+    if (!scheduler.runUntilDone(scheduler.now + RENEWED_MS, isRenewed))
+      violations.push(`a session is not renewed ${RENEWED_MS} ms after recovery`);
   }
   watches.watchEverywhere("last");
   const lastPuts = cluster.nodes.map((_, i) => workload.put("last", i));
@@ -268,6 +275,14 @@ function isWhole(cluster: SimulatedCluster): boolean {
       core.token === leader.core.token &&
       core.members().filter((member) => !member.suspect).length === cluster.nodes.length,
   );
+}
+
+/**
+ * Whether a node's session has enough time left for a renewal. If a fault has dropped the last renewal, the node may
+ * lose its shards after the faults have ended, and the database then rightly refuses the put of a running handler.
+ */
+function hasRenewedSession({ core }: SimulatedNode): boolean {
+  return core.running && core.owners.shardHolder.sessionHeldForMs >= LEASE_MS / 2;
 }
 
 function processesKnownTo({ core }: SimulatedNode): Map<string, number> {

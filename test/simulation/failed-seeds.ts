@@ -10,7 +10,7 @@ export const FAILED_SEEDS = {
   chainFloods: [],
   chainKills: [],
   chains: [114456764],
-  cluster: [354869070, 354869098, 354869109],
+  cluster: [354869070, 354869098, 354869109, 114456885],
   erasedActors: [],
   erasure: [318885411, 809110910],
   feeds: [310148369, 318885433],
@@ -34,7 +34,7 @@ export const FAILED_SEEDS = {
   workerBacklogs: [],
   workerLedgers: [],
   workerRollouts: [87],
-  workerSteps: [1640710248, 809111052, 2121499017, 2121499028],
+  workerSteps: [1640710248, 809111052, 2121499017, 2121499028, 114456816],
   workerTroubles: [],
 } satisfies Record<string, number[]>;
 

@@ -1,4 +1,4 @@
-import type { SimulatedCluster } from "../world/cluster.ts";
+import { isUp, type SimulatedCluster } from "../world/cluster.ts";
 import type { InboxRow } from "../world/inbox-table.ts";
 import type { LeftoverChecker } from "./leftover-checker.ts";
 
@@ -27,16 +27,23 @@ export class StallChecker {
     });
   }
 
-  /** Passes at least `minMs` milliseconds, and then more until no call waits. Returns the violations. */
+  /** Passes at least `minMs` milliseconds, and then more until no call waits or runs. Returns the violations. */
   drain(minMs: number): string[] {
     const { scheduler, inbox } = this.cluster;
     const passedMs = () => scheduler.now - this.#calmAt;
-    while (passedMs() < (inbox.waiting.length === 0 ? minMs : DRAIN_MS)) {
+    while (passedMs() < (this.#isDrained() ? minMs : DRAIN_MS)) {
       scheduler.runUntil(scheduler.now + CHECK_EVERY_MS);
       for (const [first] of Map.groupBy(inbox.waiting, ({ key }) => key).values())
         this.#checkFirstCall(first as InboxRow);
     }
     return [...this.#stalls.values()];
+  }
+
+  /** A discarded call has left the inbox. But if its step was lost on the way to a worker, that holds the key until its timeout. */
+  #isDrained(): boolean {
+    const { inbox, nodes } = this.cluster;
+    const turns = nodes.filter(isUp).flatMap(({ core }) => core.owners.messages.busyKeys());
+    return inbox.waiting.length === 0 && !turns.some(({ work }) => work.isQueued);
   }
 
   #checkFirstCall(row: Readonly<InboxRow>): void {

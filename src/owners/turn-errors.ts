@@ -54,10 +54,11 @@ export function lateTurnError(cause: LongQueue, restMs: number): HedgerowError {
   return notStartedError("overloaded", explainDelay(cause), Math.ceil(restMs) + CALLER_MARGIN_MS);
 }
 
-/** Replaces an error that says that nothing was done, while another call with the id waits or runs. */
-export function runningIdError(key: string, id: string): HedgerowError {
+/** Replaces a refusal, which says that nothing was done, while another call with the id waits or runs. */
+export function runningIdError(key: string, id: string, refusal: HedgerowError): HedgerowError {
   const problem = `another call of ${JSON.stringify(key)} with the id ${JSON.stringify(id)} still waits or runs, and may be stored`;
-  return notDoneError(`${problem}: call again with the same id`);
+  const cause = refusal.message.replace(/^sendToOwner: /, "");
+  return notDoneError(`${problem}: call again with the same id; this call was refused (${cause})`);
 }
 
 /** The error of a refused call with an id, if its time has ended before its record was read. */

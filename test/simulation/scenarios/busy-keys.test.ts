@@ -225,6 +225,18 @@ test("a retry is not told that nothing was done while an earlier call with its i
   expect(story.value(Promise.all([first, ...others]))).toEqual(["31", "timeout", "overloaded"]);
 });
 
+test("the timeout of such a retry still names the cause of its refusal", () => {
+  const story = slowStory(300);
+  for (let i = 0; i < 30; i++) void story.start("move", { timeoutMs: 60_000 });
+  story.pass(100);
+  void sendWithId(story, 60_000);
+  const retry = story.client.core.owners.messages.send(KEY, "move", {
+    id: "one",
+    timeoutMs: 2_000,
+  });
+  expect(story.value(retry.catch(String))).toMatch(/may be stored.*was refused \(not started/);
+});
+
 test("a sender whose own limit refuses a key's calls still gets the reply of a stored one", () => {
   const story = slowStory(20);
   expect(story.value(sendWithId(story, TIMEOUT_MS))).toBe("1");

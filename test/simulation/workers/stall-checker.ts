@@ -43,7 +43,10 @@ export class StallChecker {
   #isDrained(): boolean {
     const { inbox, nodes } = this.cluster;
     const turns = nodes.filter(isUp).flatMap(({ core }) => core.owners.messages.busyKeys());
-    return inbox.waiting.length === 0 && !turns.some(({ work }) => work.isQueued);
+    const hasStep = turns.some(
+      ({ key, work }) => work.isQueued && this.steps.awaitsStep(this.cluster, key),
+    );
+    return inbox.waiting.length === 0 && !hasStep;
   }
 
   #checkFirstCall(row: Readonly<InboxRow>): void {

@@ -57,8 +57,9 @@ export function lateTurnError(cause: LongQueue, restMs: number): HedgerowError {
 /** Replaces a refusal, which says that nothing was done, while another call with the id waits or runs. */
 export function runningIdError(key: string, id: string, refusal: HedgerowError): HedgerowError {
   const problem = `another call of ${JSON.stringify(key)} with the id ${JSON.stringify(id)} still waits or runs, and may be stored`;
-  const cause = refusal.message.replace(/^sendToOwner: /, "");
-  return notDoneError(`${problem}: call again with the same id; this call was refused (${cause})`);
+  // The whole message begins with "not started", which would tell the reader that nothing was done.
+  const cause = refusal.facts?.why ?? refusal.message;
+  return notDoneError(`${problem}: call again with the same id (${cause})`);
 }
 
 /** The error of a refused call with an id, if its time has ended before its record was read. */

@@ -234,7 +234,7 @@ test("the timeout of such a retry still names the cause of its refusal", () => {
     id: "one",
     timeoutMs: 2_000,
   });
-  expect(story.value(retry.catch(String))).toMatch(/may be stored.*was refused \(not started/);
+  expect(story.value(retry.catch(String))).toMatch(/may be stored.*id \(\d+ calls of .* are ahead/);
 });
 
 test("a sender whose own limit refuses a key's calls still gets the reply of a stored one", () => {

@@ -105,10 +105,12 @@ def test_locks_share_their_renewals_until_the_outcomes_are_stored(proxy: Streami
         (closing := threading.Thread(target=close)).start()
         refusals = len(proxy.bodies_of(FINISH))
         until(lambda: len(proxy.bodies_of(FINISH)) > refusals + 1)
+        # From now on a renewal may cross a stored outcome, and its lock then rightly makes a call of its own.
+        own_calls = proxy.bodies_of("AcquireLock")
         proxy.refused.clear()
         closing.join()
     assert "running" not in {each.phase for each in desk.activities()}
-    assert (len(desk.attempts), proxy.bodies_of("AcquireLock")) == (20, [])
+    assert (len(desk.attempts), own_calls) == (20, [])
 
 
 def test_results_are_split_for_a_proxy_and_one_that_is_too_large_alone_fails(

@@ -141,3 +141,9 @@ test("the URL for doctor keeps the checks of the server, but no secret", () => {
     "postgres://a/db?sslmode=disable",
   );
 });
+
+test("a password after the port and a wrong separator is refused, so its part after an @ passes for no host", () => {
+  expect(addressProblem("postgres://db:5432;password=a@b")).toContain("part of another value");
+  for (const password of ["5432%3Bpassword=a", "mypassword=1", "12;a"])
+    expect(addressProblem(`postgres://me:${password}@db/shop`)).toBeNull();
+});

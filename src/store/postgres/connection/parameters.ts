@@ -164,10 +164,10 @@ export function percentDecode(text: string): string {
 }
 
 /** Throws if a mistyped separator has made a password part of another value, which errors would show. */
-export function refuseMisplacedPassword(value: string): void {
+export function refuseMisplacedPassword(value: string, otherFix = ""): void {
   if (/(password|passwd|pwd)\s*=/i.test(value)) {
     throw new UrlProblem(
-      "a password is part of another value: put ? before the first parameter, and & before the others",
+      `a password is part of another value: put ? before the first parameter, and & before the others${otherFix}`,
     );
   }
 }

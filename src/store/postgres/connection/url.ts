@@ -26,7 +26,8 @@ export function readUrl(url: string): UrlParameters {
   if (/[&;\s]\w+=/.test(path)) throw new UrlProblem("put ? before the first parameter");
   const [, user = "", password = ""] = /^([^:]*)(?::(.*))?$/s.exec(credentials) ?? [];
   // In `HOST:5432;password=a@b`, the password's second half would pass for the host, which errors show.
-  if (/^\d+[;&]/.test(password)) refuseMisplacedPassword(password);
+  if (/^\d+[;&]/.test(password))
+    refuseMisplacedPassword(password, "; if the password is right, write its = as %3D");
   const hosts = authority.split(",").map((text) => {
     const [whole, bracketed, plain, port = ""] =
       /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(.*))?$/s.exec(text) ?? [];

@@ -144,6 +144,7 @@ test("the URL for doctor keeps the checks of the server, but no secret", () => {
 
 test("a password after the port and a wrong separator is refused, so its part after an @ passes for no host", () => {
   expect(addressProblem("postgres://db:5432;password=a@b")).toContain("part of another value");
-  for (const password of ["5432%3Bpassword=a", "mypassword=1", "12;a"])
+  expect(addressProblem("postgres://me:12;pwd=x@db/shop")).toContain("write its = as %3D");
+  for (const password of ["12;pwd%3Dx", "5432%3Bpassword=a", "mypassword=1", "12;a"])
     expect(addressProblem(`postgres://me:${password}@db/shop`)).toBeNull();
 });

@@ -13,6 +13,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"time"
 
 	"hedgerow"
+	pb "hedgerow/hedgerowv1"
 )
 
 // proxy stands before a real node, and counts the requests of each method.
@@ -76,14 +78,14 @@ func startProxy(t *testing.T, address string) *proxy {
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	method := path.Base(r.URL.Path)
 	counted := method
-	// Renewals come by the clock, and are counted apart from the batches of calls.
+	// Renewals come by the clock, or confirm a slow grant. They are counted apart from the batches of calls.
 	if method == "BatchClaims" {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return // the client has left
 		}
-		if r.Body = io.NopCloser(bytes.NewReader(body)); bytes.Contains(body, []byte("RenewClaims")) {
-			counted = "RenewClaims"
+		if r.Body = io.NopCloser(bytes.NewReader(body)); hasOnlyRenewals(body) {
+			counted = "renewals"
 		}
 	}
 	p.mu.Lock()
@@ -94,6 +96,19 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.node.ServeHTTP(w, r)
+}
+
+// hasOnlyRenewals reads the body of a BatchClaims. A claim's own renewal is an acquisition without a wait id.
+func hasOnlyRenewals(body []byte) bool {
+	return !slices.ContainsFunc(decoded(body[5:], &pb.BatchClaimsRequest{}).Calls, func(call *pb.BatchedCall) bool {
+		switch call.Method {
+		case "AcquireLock":
+			return decoded(call.Request, &pb.AcquireLockRequest{}).WaitId != nil
+		case "AcquireSemaphore":
+			return decoded(call.Request, &pb.AcquireSemaphoreRequest{}).WaitId != nil
+		}
+		return call.Method != "RenewClaims"
+	})
 }
 
 // onNextBatch serves one batch instead of the node.

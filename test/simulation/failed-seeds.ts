@@ -15,7 +15,7 @@ export const FAILED_SEEDS = {
   erasure: [318885411, 809110910],
   feeds: [310148369, 318885433],
   lateRequests: [],
-  moves: [],
+  moves: [576340920],
   owners: [],
   pool: [],
   postgresAsynchronous: [354868935, 354868939],

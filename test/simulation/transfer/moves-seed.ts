@@ -106,13 +106,20 @@ function alarmViolations(
   stored: ReadonlyMap<string, StoredAlarm>,
   isRestore: boolean,
 ): string[] {
-  const isPostponed = (name: string) => stored.get(name)?.error?.includes("import") === true;
-  const lost = Object.keys(pending).filter((name) => !stored.has(name) || isPostponed(name));
+  const lost = Object.keys(pending).filter((name) => {
+    const alarm = stored.get(name);
+    return alarm === undefined || isPostponed(alarm);
+  });
   const unwanted = [...misfired, ...stored.keys().filter((name) => !(name in pending))];
   return [
     ...lost.map((name) => `lost alarm "${name}"`),
     ...(isRestore ? [] : unwanted.map((name) => `unwanted alarm "${name}"`)),
   ];
+}
+
+/** A clock that jumps by an hour begins an attempt of a postponed alarm. It keeps the import's error, and is retried as usual. */
+function isPostponed({ error = "", attempts = 0 }: StoredAlarm): boolean {
+  return error.includes("import") && attempts === 0;
 }
 
 /** `rows` has the newest value of each key, which is empty for a tombstone. */

@@ -21,13 +21,13 @@ const TIMEOUT_MS = 4_000;
 /** Milliseconds after which a list of all steps shows one. Younger ones have ended before anyone reads it. */
 const NOTABLE_MS = 1_000;
 
-const STAGE_TEXTS: Readonly<Record<string, string>> = {
-  handler: "running",
-  worker: "waits for a worker",
-  slot: "waits for a slot",
-  memory: "waits for memory",
-  database: "waits for the database",
-};
+const STAGE_TEXTS: ReadonlyMap<string, string> = new Map([
+  ["handler", "running"],
+  ["worker", "waits for a worker"],
+  ["slot", "waits for a slot"],
+  ["memory", "waits for memory"],
+  ["database", "waits for the database"],
+]);
 
 interface ReadOptions {
   /** The command's timeout in milliseconds, which the call must not outlast. Default: none. */
@@ -92,7 +92,7 @@ export function stepsTable(steps: readonly RunningStep[]): string {
   const rows = steps.map((step) => [
     keyText(step.key),
     `${step.kind.replace("_", " ")} ${step.name}`,
-    step.isAbandoned ? "canceled, still running" : (STAGE_TEXTS[step.stage] ?? step.stage),
+    step.isAbandoned ? "canceled, still running" : (STAGE_TEXTS.get(step.stage) ?? step.stage),
     `${(msOf(step.age) / 1e3).toFixed(1)}s`,
     step.worker || "-",
     `${step.waitingCalls}`,

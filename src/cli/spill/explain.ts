@@ -3,11 +3,11 @@ import { printedCommand } from "../../runtime/printed-command.ts";
 import { durationText } from "../values.ts";
 
 /** Flags of `spill write`, by the names of their limits in a node's error. */
-const FLAGS: Readonly<Record<string, string>> = {
-  memoryBytes: "--memory",
-  diskBytes: "--disk",
-  expiry: "--expiry",
-};
+const FLAGS: ReadonlyMap<string, string> = new Map([
+  ["memoryBytes", "--memory"],
+  ["diskBytes", "--disk"],
+  ["expiry", "--expiry"],
+]);
 
 /** The error of a write, with fixes for the command line. */
 export function explainedWrite(name: string, error: unknown): unknown {
@@ -62,7 +62,7 @@ function withCommand({ code, message, lost }: HedgerowError, command: string): H
 
 function otherLimitError(name: string, error: HedgerowError): HedgerowError {
   const { limit = "", value = "" } = error.facts ?? {};
-  const flag = FLAGS[limit];
+  const flag = FLAGS.get(limit);
   if (flag === undefined) return error;
   const has = limit === "expiry" ? durationText(Number(value) * 1e3) : value;
   const fix = `leave ${flag} out, or free the store with "${printedCommand("spill close", [name])}"`;

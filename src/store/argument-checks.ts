@@ -7,7 +7,6 @@ import {
   checkValue,
   type EntryLimits,
   MAX_COMMIT_ENTRIES,
-  MAX_ID_BYTES,
   MAX_KEY_BYTES,
 } from "../limits.ts";
 import type { TableNames } from "./adapter.ts";
@@ -28,9 +27,14 @@ import { checkLockRow, checkUserKey, DUE_PREFIX, settingRow } from "./reserved-n
 
 // Checks of the arguments of a store's calls, before it uses its database. They throw `invalid_argument` or `too_large`.
 
-/** Checks the id of an existing version: an appended entry's, or NO_APPEND_ID. */
+/** Checks an id that a write names: an appended entry's, or NO_APPEND_ID. */
 export function checkVersionId(id: string): void {
   if (id !== NO_APPEND_ID) checkEntryId(id);
+}
+
+/** Checks an id that a read or a condition names. Another program's row may have an id that no write accepts. */
+export function checkStoredId(id: string): void {
+  checkText("id", id, MAX_KEY_BYTES);
 }
 
 export interface TableNameRules {
@@ -115,7 +119,7 @@ export function checkCommit(
   }
   for (const { key, id } of expected) {
     checkKey(key, limits);
-    checkText("id", id, MAX_ID_BYTES);
+    checkStoredId(id);
   }
   fences.forEach(checkFence);
 }
@@ -138,7 +142,7 @@ export function checkLookup({ keys, ids, locks }: Lookup, limits?: EntryLimits):
   for (const key of keys) checkKey(key, limits);
   for (const { key, id } of ids) {
     checkKey(key, limits);
-    checkVersionId(id);
+    checkStoredId(id);
   }
   locks.forEach(checkLockRow);
 }

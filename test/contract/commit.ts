@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_COMMIT_ENTRIES } from "../../src/limits.ts";
+import { MAX_COMMIT_ENTRIES, MAX_KEY_BYTES } from "../../src/limits.ts";
 import {
   type Commit,
   type Entry,
@@ -237,7 +237,8 @@ export function commitContract(makeWorld: MakeWorld): void {
 
     test("invalid conditions are rejected", async () => {
       const mine = await fence("their lock");
-      await expectCode(putIf("1", { id: "i".repeat(129) }), "too_large");
+      expect(await putIf("1", { id: "i".repeat(129) })).toBe("refused"); // as another program's row may have
+      await expectCode(putIf("1", { id: "i".repeat(MAX_KEY_BYTES + 1) }), "too_large");
       await expectCode(putIf("1", { id: "\uD800" }), "invalid_argument");
       for (const wrong of [
         { fences: [{ ...mine, name: "" }] },

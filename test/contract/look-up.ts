@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_COMMIT_ENTRIES } from "../../src/limits.ts";
+import { MAX_COMMIT_ENTRIES, MAX_KEY_BYTES } from "../../src/limits.ts";
 import { type Lookup, NO_APPEND_ID } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
@@ -84,11 +84,17 @@ export function lookUpContract(makeWorld: MakeWorld): void {
       });
     });
 
+    test("ids that only another program can write are looked up too", async () => {
+      const ids = ["", "limit=3", "i".repeat(MAX_KEY_BYTES)].map((id) => ({ key: "k", id }));
+      expect((await lookUp({ ids })).versions).toEqual([null, null, null]);
+    });
+
     test("invalid items and too long lists are rejected", async () => {
       await expectCode(lookUp({ keys: [""] }), "invalid_argument");
       await expectCode(lookUp({ locks: [""] }), "invalid_argument");
-      await expectCode(lookUp({ ids: [{ key: "k", id: "" }] }), "invalid_argument");
-      await expectCode(lookUp({ ids: [{ key: "k", id: "i".repeat(129) }] }), "too_large");
+      await expectCode(lookUp({ ids: [{ key: "k", id: "\ud800" }] }), "invalid_argument");
+      const id = "i".repeat(MAX_KEY_BYTES + 1);
+      await expectCode(lookUp({ ids: [{ key: "k", id }] }), "too_large");
       const keys = Array.from({ length: MAX_COMMIT_ENTRIES + 1 }, (_, n) => `${n}`);
       await expectCode(lookUp({ keys }), "too_large");
       expect((await lookUp({ keys: keys.slice(1) })).newest.length).toBe(MAX_COMMIT_ENTRIES);

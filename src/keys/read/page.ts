@@ -1,7 +1,7 @@
 import type { LogEntry, PageOptions, VersionPage } from "../../api/keys.ts";
 import { usageError } from "../../errors.ts";
 import { readRange } from "../../store/store-rules.ts";
-import { checkVersionId } from "../../store/argument-checks.ts";
+import { checkStoredId } from "../../store/argument-checks.ts";
 import type { LogCursor, PageSize, ReadLimit, StoredEntry } from "../../store/ports.ts";
 import type { ReadOptions } from "../../store/small-values.ts";
 import { entryOf, isDeleted } from "../entry.ts";
@@ -81,13 +81,13 @@ function tokenOf({ timestamp, id }: LogCursor, left: number): string {
 
 function positionOf(token: string): { readonly before: LogCursor; readonly left: number } {
   const [, left = "", timestamp = "", id = ""] =
-    /^(all|[1-9]\d{0,15})\.(\d{1,16})\.(.+)$/s.exec(token) ?? [];
-  if (id === "") {
+    /^(all|[1-9]\d{0,15})\.(\d{1,16})\.(.*)$/s.exec(token) ?? [];
+  if (left === "") {
     throw usageError(
       `get: page token ${JSON.stringify(token.slice(0, 100))} is invalid: use nextPageToken of the previous page`,
     );
   }
-  checkVersionId(id);
+  checkStoredId(id);
   const before = { timestamp: Number(timestamp), id };
   return { before, left: left === "all" ? Infinity : Number(left) };
 }

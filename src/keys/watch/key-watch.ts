@@ -3,7 +3,7 @@ import type { WatchOptions } from "../../api/watches.ts";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { versionOf } from "../../portable/keys/version-text.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import { checkVersionId } from "../../store/argument-checks.ts";
+import { checkStoredId } from "../../store/argument-checks.ts";
 import {
   type LogCursor,
   NO_APPEND_ID,
@@ -154,7 +154,7 @@ export class KeyWatch {
   async #begin(fromId: string | undefined, lastVersion = ""): Promise<KeyPosition> {
     const { key, reader } = this.target.source;
     if (fromId === "") return START;
-    if (fromId !== undefined) checkVersionId(fromId);
+    if (fromId !== undefined) checkStoredId(fromId);
     const completeAt = this.options.runtime.clock.now();
     const newest = await reader.readNewest(key, this.operation);
     if (newest !== null && newest.timestamp < noAppendTimestampOf(lastVersion))

@@ -1,3 +1,4 @@
+import { exceeds, SPANNER_LIMITS } from "../../limits.ts";
 import type { TableNames } from "../adapter.ts";
 import type { Lookup, LookupResult, StoredEntry, VersionHead } from "../ports.ts";
 import { ENTRY_COLUMNS, entryOf } from "./log-row.ts";
@@ -62,7 +63,9 @@ export async function readByIds(
   logTable: string,
   ids: Lookup["ids"],
 ): Promise<(StoredEntry | null)[]> {
-  const primaryKeys = ids.map(({ key, id }) => [key, id]);
+  // No row has a longer primary key, and one such key must not fail the read of the others.
+  const possible = ids.filter(({ key, id }) => !exceeds(key + id, SPANNER_LIMITS.keyBytes));
+  const primaryKeys = possible.map(({ key, id }) => [key, id]);
   const rows = await reader.read(logTable, primaryKeys, ENTRY_COLUMNS, "large");
   const byKey = Map.groupBy(rows.map(entryOf), ({ key }) => key);
   return ids.map(({ key, id }) => byKey.get(key)?.find((entry) => entry.id === id) ?? null);

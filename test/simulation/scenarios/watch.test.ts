@@ -1,5 +1,6 @@
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { PutOptions } from "../../../src/api/keys.ts";
+import { MAX_KEY_BYTES } from "../../../src/limits.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Watcher } from "./watcher.ts";
@@ -79,9 +80,44 @@ test("reserved keys and invalid ids are rejected", () => {
     story.pass(50);
     expect(watcher.error?.code).toBe("invalid_argument");
   }
-  const watcher = new Watcher(node, "i".repeat(129));
+  const watcher = new Watcher(node, "i".repeat(MAX_KEY_BYTES + 1));
   story.pass(50);
   expect(watcher.error?.code).toBe("too_large");
+});
+
+/** Ids that no write accepts. */
+const FOREIGN_IDS = ["limit=3", "i".repeat(200)];
+
+test.each([...FOREIGN_IDS, ""])(
+  "a page of a history may end at another program's id (%#)",
+  (id) => {
+    story = new Story();
+    const leader = story.settledLeader();
+    const large = "v".repeat(700_000);
+    put(leader, large);
+    story.cluster.database.insertLogRow("key", id, large, "elsewhere");
+    const { reader } = leader.core.log;
+    const first = story.value(reader.getPage("key", { limit: -1 }));
+    const pageToken = first.nextPageToken as string;
+    const second = story.value(reader.getPage("key", { limit: -1, pageToken }));
+    expect([first.entries.map((entry) => entry.id), second.entries.length]).toEqual([[id], 1]);
+  },
+);
+
+test.each(FOREIGN_IDS)("a late watcher and a resumed one pass another program's id (%#)", (id) => {
+  story = new Story();
+  const leader = story.settledLeader();
+  story.cluster.database.insertLogRow("key", id, "theirs", "elsewhere");
+  const node = story.follower();
+  const resumed = Promise.withResolvers<void>();
+  const late = new Watcher(node, "", "key", () => resumed.promise);
+  story.pass(55_000);
+  put(leader, "ours");
+  resumed.resolve();
+  const behind = new Watcher(node, id);
+  story.pass(100);
+  expect([late.error, behind.error]).toEqual([null, null]);
+  expect([late.values, behind.values]).toEqual([["theirs", "ours"], ["ours"]]);
 });
 
 test("a history of several pages that grows is received completely, in order", () => {

@@ -1,4 +1,5 @@
 // Messages quote what the user typed, and a database's URL may have been typed anywhere.
+import { shellEscaped } from "./printed-command.ts";
 
 /** The name of a flag and the scheme of a URL, as in `--store=jdbc:postgresql://`. Both are optional. */
 const PREFIX = /^(?:--[\w-]+=)?(?:[^:]*(?::[a-z]+)?:\/\/)?/i;
@@ -30,6 +31,13 @@ function withBeginnings(part: string): string[] {
   return [part, ...beginnings.filter((beginning) => /[:=][^/]/.test(beginning))];
 }
 
+/** A message may have the part in a printed command, and in JSON's quotes. A log in JSON quotes that message again. */
+function printedForms(part: string): string[] {
+  const escaped = (text: string) => JSON.stringify(text).slice(1, -1);
+  const bare = new Set([part, shellEscaped(part)]);
+  return [...bare].flatMap((form) => [form, escaped(form), escaped(escaped(form))]);
+}
+
 export function mayContainPassword(text: string): boolean {
   return secretParts(text).length > 0;
 }
@@ -42,15 +50,9 @@ export class PasswordMask {
   readonly #parts: readonly [part: string, shown: string][];
 
   constructor(typed: readonly string[]) {
-    const escaped = (text: string) => JSON.stringify(text).slice(1, -1);
     this.#parts = typed
       .flatMap(secretParts)
-      .flatMap(([part, shown]) =>
-        [part, escaped(part), escaped(escaped(part))].map((form): [string, string] => [
-          form,
-          shown,
-        ]),
-      )
+      .flatMap(([part, shown]) => printedForms(part).map((form): [string, string] => [form, shown]))
       .sort(([a], [b]) => b.length - a.length);
   }
 

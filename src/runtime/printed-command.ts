@@ -7,8 +7,13 @@ const ESCAPED = /[\p{C}\p{Zl}\p{Zp}'\\]/gu;
 /** Returns the text as one word of a shell. `$'…'` needs no quote within it, so it also stays text if it is copied from a JSON log. */
 export function shellWord(text: string): string {
   if (PLAIN_WORD.test(text)) return text;
-  const escaped = text.toWellFormed().replace(ESCAPED, hexEscapes);
+  const escaped = shellEscaped(text);
   return escaped === text ? `'${text}'` : `$'${escaped}'`;
+}
+
+/** Returns the text as it stands between the quotes of a `shellWord`. */
+export function shellEscaped(text: string): string {
+  return text.toWellFormed().replace(ESCAPED, hexEscapes);
 }
 
 /**

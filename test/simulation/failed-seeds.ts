@@ -42,7 +42,7 @@ export const FAILED_SEEDS = {
 export const FAILED_FUZZ_SEEDS: Readonly<Record<string, readonly number[]>> = {
   "cli-replies.test.ts": [106, 1939554424, 1928897522],
   "files.test.ts": [1640710123],
-  "passwords.test.ts": [1931565539, 2036663623],
+  "passwords.test.ts": [1931565539, 2036663623, 1118584150],
   "rows-cluster.test.ts": [1928897487],
   "rows-schedules.test.ts": [1640710182],
   "steps.test.ts": [146901588],

@@ -35,8 +35,8 @@ import {
   type Condition,
   checkWrite,
   isLargeWrite,
-  isOversized,
   lacksFence,
+  mustBypassLeader,
   MAX_WRITE_KEYS,
   type Write,
   writeBytes,
@@ -191,7 +191,8 @@ export class LogWriter {
       if (unversioned) await this.#checkVersionsKept(unversioned, operation);
       write = await this.#prepare(write, operation, turn);
     }
-    const isDirect = options.directWrite === true || directStep !== undefined || isOversized(write);
+    const isDirect =
+      options.directWrite === true || directStep !== undefined || mustBypassLeader(write);
     const bytes = writeBytes(write);
     const send = () =>
       sender.send(write, bytes, operation, isDirect, options[VALID_UNTIL] ?? Infinity);

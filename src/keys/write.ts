@@ -1,5 +1,6 @@
+import { isEntryId } from "../api/checks/keys.ts";
 import { HedgerowError, usageError } from "../errors.ts";
-import { checkFence, checkVersionId } from "../store/argument-checks.ts";
+import { checkFence, checkStoredId, checkVersionId } from "../store/argument-checks.ts";
 import { checkUserKey } from "../store/reserved-names.ts";
 import {
   checkValue,
@@ -94,13 +95,20 @@ export function writeBytes({ changes, conditions }: WriteParts): number {
   return bytes;
 }
 
-/** Whether a key or value exceeds the limits of all stores. No leader takes such a write in a `Commit`. */
-export function isOversized({ changes, conditions }: Write): boolean {
+/**
+ * Whether a leader may refuse a whole `Commit` that has this write. Each does if a key or value exceeds the limits of all
+ * stores. One of 0.11.0 also does if a condition names an id that only another program can write.
+ */
+export function mustBypassLeader({ changes, conditions }: Write): boolean {
   return (
     changes.some(
       ({ key, value }) => exceeds(key, MAX_KEY_BYTES) || exceeds(value, MAX_VALUE_BYTES),
-    ) || conditions.some(({ key }) => exceeds(key, MAX_KEY_BYTES))
+    ) || conditions.some(({ key, version }) => exceeds(key, MAX_KEY_BYTES) || isForeign(version))
   );
+}
+
+function isForeign(version: string): boolean {
+  return version !== "" && version !== NO_APPEND_ID && !isEntryId(version);
 }
 
 /** Checks a user's write. Throws `invalid_argument` or `too_large`. */
@@ -115,7 +123,7 @@ export function checkWrite(write: Write, limits?: EntryLimits): void {
   }
   for (const { key, version } of conditions) {
     checkUserKey(key, limits);
-    if (version !== "") checkVersionId(version);
+    checkStoredId(version);
   }
   if (changes.length !== 1 || conditions.length > 1) checkTransaction(write);
 }

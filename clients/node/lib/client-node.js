@@ -408,9 +408,12 @@ function partialPrefixProblem(prefix) {
   const [given, other] = [prefix, `${prefix}0`].map((text) => JSON.stringify(text.slice(-200)));
   return `the prefix ${given} does not end with / or :, so it also matches ${other}`;
 }
+function isEntryId(id) {
+  return id !== "" && id !== NO_APPEND_ID && !id.startsWith("limit=") && !exceeds(id, MAX_ID_BYTES);
+}
 function checkEntryId(id) {
   checkText("id", id, MAX_ID_BYTES);
-  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
+  if (!isEntryId(id)) {
     throw usageError(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
   }
 }

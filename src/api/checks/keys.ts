@@ -1,5 +1,5 @@
 import { usageError } from "../../errors.ts";
-import { checkText, MAX_ID_BYTES } from "../../limits.ts";
+import { checkText, exceeds, MAX_ID_BYTES } from "../../limits.ts";
 import { ambiguousUnitProblem, parseDuration } from "../../runtime/duration.ts";
 import { NO_APPEND_ID } from "../keys.ts";
 
@@ -31,10 +31,15 @@ export function partialPrefixProblem(prefix: string): string | null {
   return `the prefix ${given} does not end with / or :, so it also matches ${other}`;
 }
 
+/** Whether a write may give this id to an appended entry. */
+export function isEntryId(id: string): boolean {
+  return id !== "" && id !== NO_APPEND_ID && !id.startsWith("limit=") && !exceeds(id, MAX_ID_BYTES);
+}
+
 /** Checks the id of an appended entry. */
 export function checkEntryId(id: string): void {
   checkText("id", id, MAX_ID_BYTES);
-  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
+  if (!isEntryId(id)) {
     throw usageError(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
   }
 }

@@ -64,6 +64,7 @@ test.each<[what: string, numbers: number[]]>([
   ["key", [limits.MAX_KEY_BYTES]],
   ["value", [limits.MAX_VALUE_BYTES]],
   ["`id` of a write", [limits.MAX_ID_BYTES]],
+  ["version in a condition", [limits.MAX_KEY_BYTES]],
   ["keys of a transaction", [MAX_WRITE_KEYS]],
   ["size of a transaction", [MAX_WRITE_BYTES]],
   ["name of a lock, semaphore or owner", [limits.MAX_NAME_BYTES]],

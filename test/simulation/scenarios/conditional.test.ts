@@ -1,6 +1,7 @@
 // Puts with `ifVersion` or `fence`.
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { PutOptions } from "../../../src/api/keys.ts";
+import { MAX_KEY_BYTES } from "../../../src/limits.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LEASE_MS, Story } from "./world.ts";
@@ -213,8 +214,25 @@ test("invalid conditions are rejected", () => {
     expect(error?.code).toBe("invalid_argument");
   }
   expect(put(node, "a", { fence: { name: "", token: "1" } }).error?.code).toBe("invalid_argument");
-  expect(put(node, "a", { ifVersion: "i".repeat(129) }).error?.code).toBe("too_large");
+  expect(put(node, "a", { ifVersion: "i".repeat(MAX_KEY_BYTES + 1) }).error?.code).toBe(
+    "too_large",
+  );
   expect(history()).toEqual([]);
+});
+
+test.each(["limit=3", "i".repeat(200)])("`ifVersion` may be another program's id (%#)", (id) => {
+  story = new Story();
+  const [leader, follower] = story.leaderFirst();
+  story.recordTrace();
+  for (const [key, node] of Object.entries({ a: leader, b: follower })) {
+    story.cluster.database.insertLogRow(key, id, "theirs", "elsewhere");
+    const replace = () => story.outcome(node.core.log.put(key, "ours", { ifVersion: id }));
+    const { value, error } = replace();
+    expect(error).toBeNull();
+    expect(replace().error).toMatchObject({ code: "conflict", current: value?.id });
+  }
+  // A leader of 0.11.0 would refuse the other writes of the request too.
+  expect(story.count(/LogService\/Commit$/)).toBe(0);
 });
 
 test.each([

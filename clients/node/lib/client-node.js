@@ -17258,6 +17258,7 @@ function closedError3({ rstCode }) {
 
 // src/client/transport/node-http.ts
 var MIN_RECONNECT_MS = 1000;
+var MAX_SMALL_BYTES = 64 * 1024;
 
 class NodeHttp {
   clock;
@@ -17286,7 +17287,8 @@ class NodeHttp {
 class ServerConnections {
   clock;
   origin;
-  #pool;
+  #smallPool;
+  #largePool;
   #agent;
   #http1;
   #hasHttp2 = null;
@@ -17295,7 +17297,8 @@ class ServerConnections {
   constructor(clock, origin, tls) {
     this.clock = clock;
     this.origin = origin;
-    this.#pool = new NodeHttp2Pool(clock, origin, tls);
+    this.#smallPool = new NodeHttp2Pool(clock, origin, tls);
+    this.#largePool = new NodeHttp2Pool(clock, origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
@@ -17318,12 +17321,14 @@ class ServerConnections {
     if (this.clock.now() < this.#reconnectedAt + minIntervalMs)
       return;
     this.#reconnectedAt = this.clock.now();
-    this.#pool.retire();
+    this.#smallPool.retire();
+    this.#largePool.retire();
     for (const socket of Object.values(this.#agent.freeSockets).flat())
       socket?.destroy();
   }
   close() {
-    this.#pool.close();
+    this.#smallPool.close();
+    this.#largePool.close();
     this.#agent.destroy();
   }
   async #sendWhole(request) {
@@ -17332,7 +17337,8 @@ class ServerConnections {
     const { pathname, search } = new URL(url);
     const headers = headersOf(header);
     headers["content-length"] = bytes.length;
-    const opened = await this.#openStream(method, pathname + search, headers, signal);
+    const pool = bytes.length > MAX_SMALL_BYTES ? this.#largePool : this.#smallPool;
+    const opened = await openStream(pool, method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {
         signal,
@@ -17348,7 +17354,7 @@ class ServerConnections {
     const sessions = {
       authority: this.origin,
       request: async (method, path, headers) => {
-        opened = await this.#openStream(method, path, headers, request.signal);
+        opened = await openStream(this.#largePool, method, path, headers, request.signal);
         return opened.stream;
       },
       notifyResponseByteRead: () => opened?.connection.noteAlive()
@@ -17357,13 +17363,6 @@ class ServerConnections {
     return send(request).catch((error) => {
       throw (opened && this.#refusalError(opened)) ?? error;
     });
-  }
-  #openStream(method, path, headers, signal) {
-    const all = { ...headers, ":method": method, ":path": path };
-    return this.#pool.withConnection(signal, (connection) => ({
-      stream: connection.openStream(all),
-      connection
-    }));
   }
   #refusalError({ stream, connection }) {
     if (!connection.hasRefused(stream))
@@ -17390,7 +17389,7 @@ class ServerConnections {
   }
   async #speaksHttp2() {
     try {
-      return await this.#pool.withConnection(undefined, () => true);
+      return await this.#smallPool.withConnection(undefined, () => true);
     } catch (error) {
       if (isError(error) && error.cause instanceof FailedHandshake)
         return false;
@@ -17410,6 +17409,13 @@ class ServerConnections {
       throw signal?.aborted ? error : this.#bodyError(error);
     }
   }
+}
+function openStream(pool, method, path, headers, signal) {
+  const all = { ...headers, ":method": method, ":path": path };
+  return pool.withConnection(signal, (connection) => ({
+    stream: connection.openStream(all),
+    connection
+  }));
 }
 function originOf(url) {
   return url.slice(0, url.indexOf("/", "https://".length));

@@ -20,6 +20,8 @@ import { NodeHttp2Request } from "./node-http2-request.ts";
 
 /** Minimum milliseconds between two reconnects, since many calls may time out at a node that is only slow. */
 const MIN_RECONNECT_MS = 1_000;
+/** Maximum bytes of a body that shares a connection with small ones. */
+const MAX_SMALL_BYTES = 64 * 1024;
 
 /** Sends requests by HTTP/2, or by HTTP/1.1 to servers without it. Idle connections do not keep a process alive. */
 export class NodeHttp implements OpenHttp {
@@ -58,7 +60,9 @@ interface OpenedStream {
 
 /** The connections to one server. */
 class ServerConnections {
-  readonly #pool: NodeHttp2Pool;
+  readonly #smallPool: NodeHttp2Pool;
+  /** For large and streamed bodies. Node sends a connection's bodies in order, so a renewal would wait for all of them. */
+  readonly #largePool: NodeHttp2Pool;
   readonly #agent: HttpAgent;
   readonly #http1: UniversalClientFn;
   /** Null while the server's protocol is unknown. */
@@ -71,7 +75,8 @@ class ServerConnections {
     private readonly origin: string,
     tls: ConnectTls,
   ) {
-    this.#pool = new NodeHttp2Pool(clock, origin, tls);
+    this.#smallPool = new NodeHttp2Pool(clock, origin, tls);
+    this.#largePool = new NodeHttp2Pool(clock, origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
@@ -96,12 +101,14 @@ class ServerConnections {
   reconnect(minIntervalMs: number): void {
     if (this.clock.now() < this.#reconnectedAt + minIntervalMs) return;
     this.#reconnectedAt = this.clock.now();
-    this.#pool.retire();
+    this.#smallPool.retire();
+    this.#largePool.retire();
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
   close(): void {
-    this.#pool.close();
+    this.#smallPool.close();
+    this.#largePool.close();
     this.#agent.destroy();
   }
 
@@ -112,7 +119,8 @@ class ServerConnections {
     const headers = headersOf(header);
     // A node reads a body of known length without a stream, and can refuse it before it stores a part.
     headers["content-length"] = bytes.length;
-    const opened = await this.#openStream(method, pathname + search, headers, signal);
+    const pool = bytes.length > MAX_SMALL_BYTES ? this.#largePool : this.#smallPool;
+    const opened = await openStream(pool, method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {
         signal,
@@ -129,7 +137,7 @@ class ServerConnections {
     const sessions = {
       authority: this.origin,
       request: async (method: string, path: string, headers: OutgoingHttpHeaders) => {
-        opened = await this.#openStream(method, path, headers, request.signal);
+        opened = await openStream(this.#largePool, method, path, headers, request.signal);
         return opened.stream;
       },
       notifyResponseByteRead: () => opened?.connection.noteAlive(),
@@ -138,19 +146,6 @@ class ServerConnections {
     return send(request).catch((error: unknown) => {
       throw (opened && this.#refusalError(opened)) ?? error;
     });
-  }
-
-  #openStream(
-    method: string,
-    path: string,
-    headers: OutgoingHttpHeaders,
-    signal: AbortSignal | undefined,
-  ): Promise<OpenedStream> {
-    const all = { ...headers, ":method": method, ":path": path };
-    return this.#pool.withConnection(signal, (connection) => ({
-      stream: connection.openStream(all),
-      connection,
-    }));
   }
 
   /** Null if the server may have processed the failed stream. */
@@ -178,7 +173,7 @@ class ServerConnections {
   /** Sends no request, so any failure means that nothing was done. */
   async #speaksHttp2(): Promise<boolean> {
     try {
-      return await this.#pool.withConnection(undefined, () => true);
+      return await this.#smallPool.withConnection(undefined, () => true);
     } catch (error) {
       if (isError(error) && error.cause instanceof FailedHandshake) return false;
       throw error;
@@ -198,6 +193,20 @@ class ServerConnections {
       throw signal?.aborted ? error : this.#bodyError(error);
     }
   }
+}
+
+function openStream(
+  pool: NodeHttp2Pool,
+  method: string,
+  path: string,
+  headers: OutgoingHttpHeaders,
+  signal: AbortSignal | undefined,
+): Promise<OpenedStream> {
+  const all = { ...headers, ":method": method, ":path": path };
+  return pool.withConnection(signal, (connection) => ({
+    stream: connection.openStream(all),
+    connection,
+  }));
 }
 
 /** `url` must have a path. */

@@ -120,6 +120,26 @@ export const CASES: Record<string, (world: World) => Promise<void>> = {
     same(world.lengths.at(-1), "20000");
   },
 
+  async "a large or streamed body stalls: a small call does not wait behind it"(world) {
+    await world.call("/small");
+    for (const options of [{ bytes: 70_000 }, { isStreamed: true }]) {
+      const { length } = world.waiting;
+      world.call("/wait", options).catch(() => "ends with the client");
+      await until("the server has the call", () => world.waiting.length > length);
+    }
+    same(world.links.length, 2);
+    for (const socket of world.links.at(-1) ?? []) socket.unpipe().pause();
+    same(await world.call("/small"), "done");
+  },
+
+  async "a reconnect also replaces the connection of large bodies"(world) {
+    await world.call("/small");
+    await world.call("/large", { bytes: 70_000 });
+    world.freeze();
+    world.http.reconnect(world.url);
+    same(await world.call("/large", { bytes: 70_000 }), "done");
+  },
+
   async "a server freezes: its calls fail after 10 s, and the late end of the connection does no harm"(
     world,
   ) {

@@ -17259,6 +17259,9 @@ function closedError3({ rstCode }) {
 // src/client/transport/node-http.ts
 var MIN_RECONNECT_MS = 1000;
 var MAX_SMALL_BYTES = 64 * 1024;
+var MAX_BACKLOG_BYTES = 1024 * 1024;
+var RENEWAL_URL = /\/(Renew\w+|BatchClaims)$/;
+var SERVICE_UNAVAILABLE = 503;
 
 class NodeHttp {
   clock;
@@ -17287,8 +17290,9 @@ class NodeHttp {
 class ServerConnections {
   clock;
   origin;
-  #smallPool;
-  #largePool;
+  #mainPool;
+  #overflowPool;
+  #backlogBytes = 0;
   #agent;
   #http1;
   #hasHttp2 = null;
@@ -17297,8 +17301,8 @@ class ServerConnections {
   constructor(clock, origin, tls) {
     this.clock = clock;
     this.origin = origin;
-    this.#smallPool = new NodeHttp2Pool(clock, origin, tls);
-    this.#largePool = new NodeHttp2Pool(clock, origin, tls);
+    this.#mainPool = new NodeHttp2Pool(clock, origin, tls);
+    this.#overflowPool = new NodeHttp2Pool(clock, origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
@@ -17321,23 +17325,37 @@ class ServerConnections {
     if (this.clock.now() < this.#reconnectedAt + minIntervalMs)
       return;
     this.#reconnectedAt = this.clock.now();
-    this.#smallPool.retire();
-    this.#largePool.retire();
+    this.#mainPool.retire();
+    this.#overflowPool.retire();
     for (const socket of Object.values(this.#agent.freeSockets).flat())
       socket?.destroy();
   }
   close() {
-    this.#smallPool.close();
-    this.#largePool.close();
+    this.#mainPool.close();
+    this.#overflowPool.close();
     this.#agent.destroy();
   }
   async #sendWhole(request) {
-    const { url, method, header, body, signal } = request;
-    const bytes = body === undefined ? new Uint8Array : await bytesOf(body);
+    const bytes = request.body === undefined ? new Uint8Array : await bytesOf(request.body);
+    if (bytes.length <= MAX_SMALL_BYTES || RENEWAL_URL.test(request.url))
+      return await this.#sendBytes(this.#mainPool, request, bytes);
+    if (this.#backlogBytes >= MAX_BACKLOG_BYTES) {
+      const response = await this.#sendBytes(this.#overflowPool, request, bytes);
+      if (response.status === SERVICE_UNAVAILABLE)
+        this.reconnect(MIN_RECONNECT_MS);
+      return response;
+    }
+    this.#backlogBytes += bytes.length;
+    try {
+      return await this.#sendBytes(this.#mainPool, request, bytes);
+    } finally {
+      this.#backlogBytes -= bytes.length;
+    }
+  }
+  async #sendBytes(pool, { url, method, header, signal }, bytes) {
     const { pathname, search } = new URL(url);
     const headers = headersOf(header);
     headers["content-length"] = bytes.length;
-    const pool = bytes.length > MAX_SMALL_BYTES ? this.#largePool : this.#smallPool;
     const opened = await openStream(pool, method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {
@@ -17354,7 +17372,7 @@ class ServerConnections {
     const sessions = {
       authority: this.origin,
       request: async (method, path, headers) => {
-        opened = await openStream(this.#largePool, method, path, headers, request.signal);
+        opened = await openStream(this.#mainPool, method, path, headers, request.signal);
         return opened.stream;
       },
       notifyResponseByteRead: () => opened?.connection.noteAlive()
@@ -17389,7 +17407,7 @@ class ServerConnections {
   }
   async #speaksHttp2() {
     try {
-      return await this.#smallPool.withConnection(undefined, () => true);
+      return await this.#mainPool.withConnection(undefined, () => true);
     } catch (error) {
       if (isError(error) && error.cause instanceof FailedHandshake)
         return false;

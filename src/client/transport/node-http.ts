@@ -20,8 +20,13 @@ import { NodeHttp2Request } from "./node-http2-request.ts";
 
 /** Minimum milliseconds between two reconnects, since many calls may time out at a node that is only slow. */
 const MIN_RECONNECT_MS = 1_000;
-/** Maximum bytes of a body that shares a connection with small ones. */
+/** Maximum bytes of a body that takes the main connections whatever their backlog. */
 const MAX_SMALL_BYTES = 64 * 1024;
+/** Bytes of backlog from which larger bodies take other connections. */
+const MAX_BACKLOG_BYTES = 1024 * 1024;
+/** The methods that renew claims. Their bodies count as small at any size. */
+const RENEWAL_URL = /\/(Renew\w+|BatchClaims)$/;
+const SERVICE_UNAVAILABLE = 503;
 
 /** Sends requests by HTTP/2, or by HTTP/1.1 to servers without it. Idle connections do not keep a process alive. */
 export class NodeHttp implements OpenHttp {
@@ -60,9 +65,11 @@ interface OpenedStream {
 
 /** The connections to one server. */
 class ServerConnections {
-  readonly #smallPool: NodeHttp2Pool;
-  /** For large and streamed bodies. Node sends a connection's bodies in order, so a renewal would wait for all of them. */
-  readonly #largePool: NodeHttp2Pool;
+  readonly #mainPool: NodeHttp2Pool;
+  /** Node sends the bodies of a connection in order. Without this pool, a renewal would wait for all earlier uploads. */
+  readonly #overflowPool: NodeHttp2Pool;
+  /** Bytes of the large bodies in the main pool that have no response yet. */
+  #backlogBytes = 0;
   readonly #agent: HttpAgent;
   readonly #http1: UniversalClientFn;
   /** Null while the server's protocol is unknown. */
@@ -75,8 +82,8 @@ class ServerConnections {
     private readonly origin: string,
     tls: ConnectTls,
   ) {
-    this.#smallPool = new NodeHttp2Pool(clock, origin, tls);
-    this.#largePool = new NodeHttp2Pool(clock, origin, tls);
+    this.#mainPool = new NodeHttp2Pool(clock, origin, tls);
+    this.#overflowPool = new NodeHttp2Pool(clock, origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
@@ -101,25 +108,44 @@ class ServerConnections {
   reconnect(minIntervalMs: number): void {
     if (this.clock.now() < this.#reconnectedAt + minIntervalMs) return;
     this.#reconnectedAt = this.clock.now();
-    this.#smallPool.retire();
-    this.#largePool.retire();
+    this.#mainPool.retire();
+    this.#overflowPool.retire();
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
 
   close(): void {
-    this.#smallPool.close();
-    this.#largePool.close();
+    this.#mainPool.close();
+    this.#overflowPool.close();
     this.#agent.destroy();
   }
 
   async #sendWhole(request: UniversalClientRequest): Promise<UniversalClientResponse> {
-    const { url, method, header, body, signal } = request;
-    const bytes = body === undefined ? new Uint8Array() : await bytesOf(body);
+    const bytes = request.body === undefined ? new Uint8Array() : await bytesOf(request.body);
+    if (bytes.length <= MAX_SMALL_BYTES || RENEWAL_URL.test(request.url))
+      return await this.#sendBytes(this.#mainPool, request, bytes);
+    if (this.#backlogBytes >= MAX_BACKLOG_BYTES) {
+      const response = await this.#sendBytes(this.#overflowPool, request, bytes);
+      // Behind a Service this pool may be at a failing pod, which no watch or renewal would notice.
+      if (response.status === SERVICE_UNAVAILABLE) this.reconnect(MIN_RECONNECT_MS);
+      return response;
+    }
+    this.#backlogBytes += bytes.length;
+    try {
+      return await this.#sendBytes(this.#mainPool, request, bytes);
+    } finally {
+      this.#backlogBytes -= bytes.length;
+    }
+  }
+
+  async #sendBytes(
+    pool: NodeHttp2Pool,
+    { url, method, header, signal }: UniversalClientRequest,
+    bytes: Uint8Array,
+  ): Promise<UniversalClientResponse> {
     const { pathname, search } = new URL(url);
     const headers = headersOf(header);
     // A node reads a body of known length without a stream, and can refuse it before it stores a part.
     headers["content-length"] = bytes.length;
-    const pool = bytes.length > MAX_SMALL_BYTES ? this.#largePool : this.#smallPool;
     const opened = await openStream(pool, method, pathname + search, headers, signal);
     try {
       return await new NodeHttp2Request(opened.stream, {
@@ -137,7 +163,7 @@ class ServerConnections {
     const sessions = {
       authority: this.origin,
       request: async (method: string, path: string, headers: OutgoingHttpHeaders) => {
-        opened = await openStream(this.#largePool, method, path, headers, request.signal);
+        opened = await openStream(this.#mainPool, method, path, headers, request.signal);
         return opened.stream;
       },
       notifyResponseByteRead: () => opened?.connection.noteAlive(),
@@ -173,7 +199,7 @@ class ServerConnections {
   /** Sends no request, so any failure means that nothing was done. */
   async #speaksHttp2(): Promise<boolean> {
     try {
-      return await this.#smallPool.withConnection(undefined, () => true);
+      return await this.#mainPool.withConnection(undefined, () => true);
     } catch (error) {
       if (isError(error) && error.cause instanceof FailedHandshake) return false;
       throw error;

@@ -40,7 +40,7 @@ export class World implements Disposable {
       stream.on("error", () => {}).resume();
       if (path === "/wait") world.waiting.push(stream);
       else if (path === "/refuse") stream.close(constants.NGHTTP2_REFUSED_STREAM);
-      else respond(stream);
+      else respond(stream, path === "/unavailable" ? 503 : 200);
     });
     for (const server of [world.#server, world.#relay])
       await once(server.listen(0, "127.0.0.1"), "listening");
@@ -63,9 +63,11 @@ export class World implements Disposable {
   }
 
   /** Starts a call that the server keeps waiting. Its outcome is the response's text, or the error's message. */
-  async wait(isStreamed = false): Promise<{ readonly outcome: Promise<string> }> {
+  async wait(isStreamed = false, bytes = 1): Promise<{ readonly outcome: Promise<string> }> {
     const { length } = this.waiting;
-    const outcome = this.call("/wait", { isStreamed }).catch((error: Error) => error.message);
+    const outcome = this.call("/wait", { isStreamed, bytes }).catch(
+      (error: Error) => error.message,
+    );
     await until("the server has the call", () => this.waiting.length > length);
     return { outcome };
   }
@@ -102,8 +104,8 @@ export class World implements Disposable {
   }
 }
 
-function respond(stream: ServerHttp2Stream | undefined): void {
-  stream?.respond({ ":status": 200 });
+function respond(stream: ServerHttp2Stream | undefined, status = 200): void {
+  stream?.respond({ ":status": status });
   stream?.end("done");
 }
 
@@ -112,6 +114,8 @@ async function* bodyOf(bytes: number): AsyncGenerator<Uint8Array> {
 }
 
 const GOAWAY_AFTER_FIRST_STREAM = Uint8Array.of(0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0);
+/** A body that is a whole backlog, and a body that is just not small. */
+const [BACKLOG_BYTES, LARGE_BYTES] = [2 ** 20, 2 ** 16 + 1];
 const NO_PONG = "no response to a ping within 5 s";
 
 export const CASES: Record<string, (world: World) => Promise<void>> = {
@@ -120,24 +124,35 @@ export const CASES: Record<string, (world: World) => Promise<void>> = {
     same(world.lengths.at(-1), "20000");
   },
 
-  async "a large or streamed body stalls: a small call does not wait behind it"(world) {
+  async "large bodies come one after the other: they share the connection of small ones"(world) {
     await world.call("/small");
-    for (const options of [{ bytes: 70_000 }, { isStreamed: true }]) {
-      const { length } = world.waiting;
-      world.call("/wait", options).catch(() => "ends with the client");
-      await until("the server has the call", () => world.waiting.length > length);
-    }
-    same(world.links.length, 2);
-    for (const socket of world.links.at(-1) ?? []) socket.unpipe().pause();
-    same(await world.call("/small"), "done");
+    for (let i = 0; i < 3; i++) await world.call("/large", { bytes: BACKLOG_BYTES });
+    same(world.links.length, 1);
   },
 
-  async "a reconnect also replaces the connection of large bodies"(world) {
-    await world.call("/small");
-    await world.call("/large", { bytes: 70_000 });
+  async "large bodies stall beyond the backlog: small ones and renewals pass them"(world) {
+    await world.wait(false, BACKLOG_BYTES);
+    await world.wait(false, LARGE_BYTES);
+    same(world.links.length, 2);
+    for (const socket of world.links.at(-1) ?? []) socket.unpipe().pause();
+    await world.call("/small", { bytes: LARGE_BYTES - 1 });
+    for (const path of ["/BatchClaims", "/RenewRuns", "/RenewAttachment"])
+      same(await world.call(path, { bytes: LARGE_BYTES }), "done");
+  },
+
+  async "a body beyond the backlog gets a 503: the next one takes a new connection"(world) {
+    await world.wait(false, BACKLOG_BYTES);
+    for (const path of ["/large", "/unavailable"]) await world.call(path, { bytes: LARGE_BYTES });
+    same(world.links.length, 2);
     world.freeze();
-    world.http.reconnect(world.url);
-    same(await world.call("/large", { bytes: 70_000 }), "done");
+    same(await world.call("/large", { bytes: LARGE_BYTES }), "done");
+  },
+
+  async "the client closes: a call beyond the backlog ends too"(world) {
+    await world.wait(false, BACKLOG_BYTES);
+    const { outcome } = await world.wait(false, LARGE_BYTES);
+    world.http.close();
+    same(await outcome, "the client is closed");
   },
 
   async "a server freezes: its calls fail after 10 s, and the late end of the connection does no harm"(

@@ -17260,7 +17260,7 @@ function closedError3({ rstCode }) {
 var MIN_RECONNECT_MS = 1000;
 var MAX_SMALL_BYTES = 64 * 1024;
 var MAX_BACKLOG_BYTES = 1024 * 1024;
-var RENEWAL_URL = /\/(Renew\w+|BatchClaims)$/;
+var SMALL_CALLS_URL = /\/(Renew|Batch)\w+$/;
 var SERVICE_UNAVAILABLE = 503;
 
 class NodeHttp {
@@ -17337,12 +17337,12 @@ class ServerConnections {
   }
   async #sendWhole(request) {
     const bytes = request.body === undefined ? new Uint8Array : await bytesOf(request.body);
-    if (bytes.length <= MAX_SMALL_BYTES || RENEWAL_URL.test(request.url))
+    if (bytes.length <= MAX_SMALL_BYTES || SMALL_CALLS_URL.test(request.url))
       return await this.#sendBytes(this.#mainPool, request, bytes);
     if (this.#backlogBytes >= MAX_BACKLOG_BYTES) {
       const response = await this.#sendBytes(this.#overflowPool, request, bytes);
       if (response.status === SERVICE_UNAVAILABLE)
-        this.reconnect(MIN_RECONNECT_MS);
+        this.#overflowPool.retire();
       return response;
     }
     this.#backlogBytes += bytes.length;

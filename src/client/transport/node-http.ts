@@ -24,8 +24,8 @@ const MIN_RECONNECT_MS = 1_000;
 const MAX_SMALL_BYTES = 64 * 1024;
 /** Bytes of backlog from which larger bodies take other connections. */
 const MAX_BACKLOG_BYTES = 1024 * 1024;
-/** The methods that renew claims. Their bodies count as small at any size. */
-const RENEWAL_URL = /\/(Renew\w+|BatchClaims)$/;
+/** The methods of renewals and of shared small calls. Their bodies count as small at any size. */
+const SMALL_CALLS_URL = /\/(Renew|Batch)\w+$/;
 const SERVICE_UNAVAILABLE = 503;
 
 /** Sends requests by HTTP/2, or by HTTP/1.1 to servers without it. Idle connections do not keep a process alive. */
@@ -121,12 +121,12 @@ class ServerConnections {
 
   async #sendWhole(request: UniversalClientRequest): Promise<UniversalClientResponse> {
     const bytes = request.body === undefined ? new Uint8Array() : await bytesOf(request.body);
-    if (bytes.length <= MAX_SMALL_BYTES || RENEWAL_URL.test(request.url))
+    if (bytes.length <= MAX_SMALL_BYTES || SMALL_CALLS_URL.test(request.url))
       return await this.#sendBytes(this.#mainPool, request, bytes);
     if (this.#backlogBytes >= MAX_BACKLOG_BYTES) {
       const response = await this.#sendBytes(this.#overflowPool, request, bytes);
       // Behind a Service this pool may be at a failing pod, which no watch or renewal would notice.
-      if (response.status === SERVICE_UNAVAILABLE) this.reconnect(MIN_RECONNECT_MS);
+      if (response.status === SERVICE_UNAVAILABLE) this.#overflowPool.retire();
       return response;
     }
     this.#backlogBytes += bytes.length;

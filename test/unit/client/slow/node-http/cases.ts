@@ -130,21 +130,40 @@ export const CASES: Record<string, (world: World) => Promise<void>> = {
     same(world.links.length, 1);
   },
 
-  async "large bodies stall beyond the backlog: small ones and renewals pass them"(world) {
+  async "a large body is aborted: it leaves the backlog"(world) {
+    const cancel = new AbortController();
+    const call = world.call("/wait", { signal: cancel.signal, bytes: BACKLOG_BYTES });
+    await until("the server has the call", () => world.waiting.length === 1);
+    cancel.abort();
+    same(await call.catch(() => "aborted"), "aborted");
+    await world.call("/large", { bytes: LARGE_BYTES });
+    same(world.links.length, 1);
+  },
+
+  async "large bodies stall beyond the backlog: small ones, batches and renewals pass them"(world) {
     await world.wait(false, BACKLOG_BYTES);
     await world.wait(false, LARGE_BYTES);
     same(world.links.length, 2);
     for (const socket of world.links.at(-1) ?? []) socket.unpipe().pause();
     await world.call("/small", { bytes: LARGE_BYTES - 1 });
-    for (const path of ["/BatchClaims", "/RenewRuns", "/RenewAttachment"])
+    for (const path of ["/BatchClaims", "/BatchWrites", "/RenewRuns", "/RenewAttachment"])
       same(await world.call(path, { bytes: LARGE_BYTES }), "done");
   },
 
-  async "a body beyond the backlog gets a 503: the next one takes a new connection"(world) {
+  async "a body beyond the backlog gets a 503: only its connection is replaced"(world) {
     await world.wait(false, BACKLOG_BYTES);
     for (const path of ["/large", "/unavailable"]) await world.call(path, { bytes: LARGE_BYTES });
+    await world.call("/small");
     same(world.links.length, 2);
+    await world.call("/large", { bytes: LARGE_BYTES });
+    same(world.links.length, 3);
+  },
+
+  async "a reconnect also replaces the connection beyond the backlog"(world) {
+    await world.wait(false, BACKLOG_BYTES);
+    await world.call("/large", { bytes: LARGE_BYTES });
     world.freeze();
+    world.http.reconnect(world.url);
     same(await world.call("/large", { bytes: LARGE_BYTES }), "done");
   },
 

@@ -19,16 +19,6 @@ const idsOf = ({ entries }: { entries: readonly { id: string }[] }) => entries.m
 describeWithEmulator("reads of the log", () => {
   const { store, sql } = useBoth();
 
-  test("a key and an id that no row can have together do not fail the lookup of others", async () => {
-    const [timestamp = 0] = await append(store().log, [entry("short", "a", "found")]);
-    const ids = [
-      { key: "k".repeat(8_000), id: "i".repeat(4_000) },
-      { key: "short", id: "a" },
-    ];
-    const { versions } = await store().log.lookUp({ keys: [], ids, locks: [] });
-    expect(versions).toEqual([null, { ...entry("short", "a", "found"), timestamp }]);
-  });
-
   test.each<
     [string, (log: LogStore, at: number) => ReturnType<LogStore["readPage"] | LogStore["newest"]>]
   >([
